@@ -45,6 +45,8 @@ check: $(STAMPS)/install ## lint, types, import rules, front-end unit tests (fas
 check-python:
 	$(BIN)/ruff check . && $(BIN)/ruff format --check .
 	$(BIN)/mypy
+	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
+	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
 	$(BIN)/lint-imports
 	$(BIN)/python tests/tools/import_rules.py
 

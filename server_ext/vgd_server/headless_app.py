@@ -19,6 +19,7 @@ from vgd_kernel.services.finding import PRIVATE
 from vgd_kernel.services.headless import Order
 from vgd_kernel.services.telemetry.logs import fields_of
 from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.system.selector import wait_for_end_of_input
 from vgd_server.local_users import LocalUsers
 
 REFUSED = 400
@@ -68,8 +69,7 @@ class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no typ
         threading.Thread(target=self._end_with_owner, args=(loop,), daemon=True).start()
 
     def _end_with_owner(self, loop: asyncio.AbstractEventLoop) -> None:
-        while sys.stdin.buffer.read(1024):
-            pass
+        wait_for_end_of_input()
         loop.call_soon_threadsafe(self.stop)
 
 

@@ -36,6 +36,27 @@ def test_the_engine_sends_what_node_red_sent(name: str, verdicts: dict[str, Verd
     assert verdict.outcome == "passed", verdict.why
 
 
+DIFFERENT_ON_THE_FALLBACK = {
+    "fn-real-a", "function-answers-by-end", "function-answers-by-redirect",
+    "function-answers-by-send", "function-answers-twice", "function-buffer-whole",
+    "function-globals-apart", "function-kinds-across-nodes", "function-kinds-in-one",
+    "function-node-breadth", "function-odd-values-in-messages", "function-reads-the-request",
+    "function-red-util-evaluate", "function-red-util-jsonata-prepared", "function-red-util-whole",
+    "function-sets-headers-of-the-answer", "yaml-binary",
+}  # fmt: skip
+"""Known gaps, which notebooks/reference/platforms.md counts."""
+
+
+@pytest.mark.long("services/javascript/test_mini_racer.py")
+def test_function_nodes_have_only_the_known_gaps_without_direct_calls_into_v8(monkeypatch) -> None:
+    monkeypatch.setattr("vgd_kernel.services.javascript.mini_racer.native", lambda: None)
+    cases = [case for folder in FOLDERS for case in load_cases(folder)]
+    cases = [case for case in cases if "'type': 'function'" in str(case["flow"])]
+    found = run_cases(cases, built_only=False, raw=None, together=32)
+    assert len(found) > 200
+    assert {item.name for item in found if item.outcome != "passed"} == DIFFERENT_ON_THE_FALLBACK
+
+
 def test_the_command_prints_a_line_per_case_and_the_sum(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

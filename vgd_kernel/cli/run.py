@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import contextlib
 import json
-import signal
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
@@ -29,6 +27,7 @@ from vgd_kernel.model.node_names import display_name
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import Numbers, to_jsonable, to_line
 from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.system.signals import on_stop_request
 
 NAME = "run"
 HELP = "run a flow file in this process and print the output of its debug nodes"
@@ -213,10 +212,7 @@ async def _run(
         document, installed(), options, state=arguments.state, history=history
     )
     stopped = asyncio.Event()
-    loop = asyncio.get_running_loop()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        with contextlib.suppress(NotImplementedError):  # Windows has no signal handlers on loops
-            loop.add_signal_handler(number, stopped.set)
+    on_stop_request(stopped.set)
     try:
         for node, msg in injections:
             if reasons := flow_run.reasons(node):

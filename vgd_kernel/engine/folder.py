@@ -37,6 +37,7 @@ from vgd_kernel.engine import thread_directory
 from vgd_kernel.engine.folder_modules import FolderModules, refresh_shared
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.folders import NO_FOLDER, Access, CallableT, current
+from vgd_kernel.system import posix
 
 ResultT = TypeVar("ResultT")
 
@@ -139,7 +140,7 @@ class RunFolder:
         """Keep track of the folders until `close`, so that a run survives ``mv`` in a shell."""
         for place in (self.path, *self.former) if sys.platform == "linux" else ():
             with contextlib.suppress(OSError):
-                self._descriptors[place] = os.open(place, os.O_PATH | os.O_DIRECTORY)
+                self._descriptors[place] = os.open(place, posix.O_PATH | posix.O_DIRECTORY)
 
     def _follow_move(self) -> bool:
         """If the folder has moved, continue at its new location and return True."""

@@ -27,6 +27,7 @@ import atexit
 import ctypes
 import operator
 import signal
+import sys
 import threading
 import time
 import weakref
@@ -174,7 +175,7 @@ class _Watchdog:
 
     def _begin_signals(self) -> None:
         """Let signals come, unless somebody else uses them or the system has none (Windows)."""
-        if self._main_thread is not None or not hasattr(signal, "SIGVTALRM"):
+        if sys.platform == "win32" or self._main_thread is not None:
             return
         if signal.getsignal(signal.SIGVTALRM) is signal.SIG_DFL:
             signal.signal(signal.SIGVTALRM, _have_a_turn)
@@ -185,7 +186,7 @@ class _Watchdog:
 
     def reach_main_thread(self) -> None:
         """Let the main thread take its exception now, also out of a call that waits."""
-        if self._main_thread is not None:
+        if sys.platform != "win32" and self._main_thread is not None:
             signal.pthread_kill(self._main_thread, signal.SIGVTALRM)
 
     def remove(self, watch: Watch) -> None:
@@ -203,7 +204,7 @@ class _Watchdog:
             watches = list(self._watches)
             if not watches:
                 self._thread = None
-                if self._main_thread is not None:
+                if sys.platform != "win32" and self._main_thread is not None:
                     signal.setitimer(signal.ITIMER_VIRTUAL, 0)
                     self._main_thread = None
                 return None

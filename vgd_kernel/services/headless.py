@@ -134,7 +134,8 @@ class HeadlessServer:
         finally:
             timer.cancel()
         if place is None:
-            reason = last_lines(self.log_file.read_bytes()) or "no message"
+            self._log.seek(0)  # Windows does not open a temporary file a second time
+            reason = last_lines(self._log.read()) or "no message"
             self.close()
             raise ServerError(
                 f"The headless Jupyter server did not start on 127.0.0.1: {reason}. Check that "

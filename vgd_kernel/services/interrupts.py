@@ -7,15 +7,11 @@ stops kills its process and abandons its thread.
 from __future__ import annotations
 
 import asyncio
-import signal
 from typing import Protocol
 from weakref import WeakSet
 
 STOP_GRACE_S = 10.0
 """Time that a stopped run has to clean up before it is killed; the same as ``docker stop``."""
-
-INTERRUPT = signal.SIGUSR1
-"""Raises `KeyboardInterrupt` in node code. SIGINT would also come from Ctrl+C in a terminal."""
 
 
 class Interruptible(Protocol):
@@ -34,4 +30,4 @@ def interrupt_all() -> list[asyncio.Task[None]]:
     return [asyncio.ensure_future(each.interrupt()) for each in interruptible]
 
 
-__all__ = ("INTERRUPT", "STOP_GRACE_S", "Interruptible", "interrupt_all", "interruptible")
+__all__ = ("STOP_GRACE_S", "Interruptible", "interrupt_all", "interruptible")

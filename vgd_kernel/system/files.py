@@ -9,6 +9,7 @@ import contextlib
 import errno
 import os
 import stat
+import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import IO, Any, BinaryIO
@@ -85,7 +86,7 @@ def atomic_writer(
 
 def _set_permissions(descriptor: int, mode: int, old: os.stat_result | None) -> None:
     """Set them by descriptor: the name could have been replaced by a link in the meantime."""
-    if os.name == "nt":
+    if sys.platform == "win32":
         return
     if old is not None:
         for owner, group in ((-1, old.st_gid), (old.st_uid, -1)):  # the second needs root
@@ -117,7 +118,7 @@ def sync_folder(folder: Path) -> None:
     Syncing a file does not sync its name (``man 2 fsync``), so without this a power failure can
     bring back the old file after the new one was confirmed.
     """
-    if os.name == "nt":
+    if sys.platform == "win32":
         return
     descriptor = os.open(folder, os.O_RDONLY)
     try:
@@ -127,6 +128,39 @@ def sync_folder(folder: Path) -> None:
             raise
     finally:
         os.close(descriptor)
+
+
+def disk_bytes(status: os.stat_result) -> int:
+    """Return the space that a file takes; on Windows, its size."""
+    if sys.platform == "win32":
+        return status.st_size
+    return status.st_blocks * 512
+
+
+def read_at(descriptor: int, length: int, position: int) -> bytes:
+    """Like `os.pread`; on Windows, no other thread may use the descriptor meanwhile."""
+    if sys.platform != "win32":
+        return os.pread(descriptor, length, position)
+    with _positioned(descriptor, position):
+        return os.read(descriptor, length)
+
+
+def write_at(descriptor: int, data: bytes, position: int) -> int:
+    """Like `os.pwrite`; on Windows, no other thread may use the descriptor meanwhile."""
+    if sys.platform != "win32":
+        return os.pwrite(descriptor, data, position)
+    with _positioned(descriptor, position):
+        return os.write(descriptor, data)
+
+
+@contextlib.contextmanager
+def _positioned(descriptor: int, position: int) -> Iterator[None]:
+    before = os.lseek(descriptor, 0, os.SEEK_CUR)
+    os.lseek(descriptor, position, os.SEEK_SET)
+    try:
+        yield
+    finally:
+        os.lseek(descriptor, before, os.SEEK_SET)
 
 
 def sync_tree(folder: Path) -> None:
@@ -165,10 +199,10 @@ def lock_file(file: IO[Any] | int, *, wait: bool = False, per_process: bool = Fa
     Raises:
         OSError: The file system has no locks.
     """
-    try:
-        import fcntl
-    except ImportError:
+    if sys.platform == "win32":
         return True
+    import fcntl
+
     try:
         (fcntl.lockf if per_process else fcntl.flock)(
             file, fcntl.LOCK_EX if wait else fcntl.LOCK_EX | fcntl.LOCK_NB
@@ -206,6 +240,7 @@ def locked_folder(folder: Path) -> Iterator[None]:
 
 
 __all__ = (
-    "DRAFT_SUFFIX", "atomic_writer", "link_folder", "lock_file", "locked", "locked_folder",
-    "sync_folder", "sync_tree", "write_private", "write_whole",
+    "DRAFT_SUFFIX", "atomic_writer", "disk_bytes", "link_folder", "lock_file", "locked",
+    "locked_folder", "read_at", "sync_folder", "sync_tree", "write_at", "write_private",
+    "write_whole",
 )  # fmt: skip

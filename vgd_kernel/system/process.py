@@ -22,6 +22,7 @@ from subprocess import DEVNULL, PIPE, STDOUT, TimeoutExpired
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.system.signals import KILL, send_signal
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -42,8 +43,19 @@ def spawn(command: Command, **options: Any) -> subprocess.Popen[Any]:
     Raises:
         OSError: The program does not exist or cannot be started.
     """
-    defaults: dict[str, Any] = {"stdin": DEVNULL, "start_new_session": True}
-    return subprocess.Popen(command, **defaults | options)  # noqa: S603 - callers vet the command
+    options = {"stdin": DEVNULL, "start_new_session": True} | options
+    if sys.platform == "win32":
+        if options["start_new_session"]:
+            options.setdefault("creationflags", subprocess.CREATE_NEW_PROCESS_GROUP)
+        if not isinstance(command, str) and command[0] == sys.executable:
+            given = os.environ if options.get("env") is None else options["env"]
+            options["env"] = {"PYTHONIOENCODING": "utf-8", **given}  # logs are read as UTF-8
+            # A virtual environment's python.exe starts the interpreter as its child, with another
+            # id. This bypasses it as multiprocessing does (bpo-35797).
+            if (base := getattr(sys, "_base_executable", sys.executable)) != sys.executable:
+                options["env"]["__PYVENV_LAUNCHER__"] = sys.executable
+                command = [base, *command[1:]]
+    return subprocess.Popen(command, **options)  # noqa: S603 - callers vet the command
 
 
 def run(
@@ -114,7 +126,7 @@ class Process:
         """Terminate the process, kill it after the grace period, and close its pipes."""
         try:
             if grace_s and self.returncode is None:
-                self.popen.terminate()
+                signal_child(self.popen, signal.SIGTERM)
                 with suppress(TimeoutError):
                     await asyncio.wait_for(self.wait(), grace_s)
         finally:
@@ -203,7 +215,7 @@ def kill_group(child: subprocess.Popen[Any]) -> None:
     """Kill a process and the group that it leads, also after its exit. Windows has no groups."""
     if sys.platform != "win32":
         with suppress(OSError):
-            os.killpg(child.pid, signal.SIGKILL)
+            os.killpg(child.pid, KILL)
     with suppress(OSError):
         child.kill()
 
@@ -226,10 +238,10 @@ def lifeline(group: int) -> Iterator[None]:
         yield
 
 
-def send_signal(pid: int, number: int) -> None:
-    """Send a signal to a process unless it is gone."""
-    with suppress(ProcessLookupError):
-        os.kill(pid, number)
+def signal_child(child: subprocess.Popen[Any], number: int) -> None:
+    """Send a signal to a child unless it has exited; its handler also runs on Windows."""
+    if child.poll() is None:
+        send_signal(child.pid, number)
 
 
 def runs(process: psutil.Process) -> bool:
@@ -394,7 +406,7 @@ __all__ = (
     "replace_process",
     "run",
     "runs",
-    "send_signal",
+    "signal_child",
     "signal_name",
     "spawn",
     "start",

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import math
 import re
 import secrets
-import signal
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -23,6 +21,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.heavy.gateway import MARK as GATEWAY
 from vgd_kernel.settings import process_environment, read_settings, whole_environment
 from vgd_kernel.system.http import origin_of
+from vgd_kernel.system.signals import on_stop_request
 from vgd_server.forwarding import Forwarder
 from vgd_server.hub.chores import Chores
 from vgd_server.hub.gateway import routes
@@ -87,9 +86,7 @@ async def serve() -> None:
     server = HTTPServer(application, xheaders=True)  # the hub's proxy says where a request is from
     server.listen(url.port, url.hostname)
     ended = asyncio.Event()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        with contextlib.suppress(NotImplementedError):  # Windows has no signal handlers on loops
-            asyncio.get_running_loop().add_signal_handler(number, ended.set)
+    on_stop_request(ended.set)
     chores.begin(spaces, forwarder)
     spaces.begin()
     sharing.begin()

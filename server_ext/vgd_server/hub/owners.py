@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 import math
-import os
 import secrets
 import time
 from collections.abc import Collection, Iterable, Mapping
@@ -21,6 +20,7 @@ from vgd_kernel.features.hub.spaces import SHARED
 from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.model.rights import granted
 from vgd_kernel.services.rights import RightsSettings
+from vgd_kernel.system import posix
 from vgd_kernel.system.files import write_private
 
 SCOPES = ("list:users", "list:groups", "read:users", "read:roles:groups")
@@ -141,7 +141,7 @@ class Owners:
     def hand_over(self, space: str, user: int, group: int) -> None:
         """Let the account that runs a space read its token."""
         if space in self._files:
-            os.chown(self._files[space], user, group)
+            posix.chown(self._files[space], user, group)
 
     async def renew(self, spaces: Iterable[str]) -> None:
         """Renew the tokens of running spaces that have lived half of their time."""

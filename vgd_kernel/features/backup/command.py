@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import signal
 import sys
 from collections.abc import Mapping
 from pathlib import Path
@@ -11,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.features.backup.manifest import BackupError
 from vgd_kernel.features.backup.model import BackupOrder
-from vgd_kernel.system.process import PIPE, last_lines, start
+from vgd_kernel.system.process import PIPE, last_lines, signal_child, start
 
 COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "backup", "--json")
 
@@ -37,7 +38,7 @@ class BackupCommand:
         try:
             output, errors = await process.communicate()
         except asyncio.CancelledError:
-            process.popen.terminate()  # it removes what it has begun
+            signal_child(process.popen, signal.SIGTERM)  # it removes what it has begun
             await process.communicate()
             raise
         if process.returncode in (0, 1) and output:

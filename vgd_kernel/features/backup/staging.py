@@ -26,6 +26,7 @@ from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.states import origin
 from vgd_kernel.services.states.moving import correct_runs
 from vgd_kernel.services.states.surveying import DATABASE
+from vgd_kernel.system import posix
 from vgd_kernel.system.sqlite import lock
 
 REVISIONS = "revisions.sqlite"
@@ -172,9 +173,9 @@ class Stage:
         if not is_root():
             return
         if self._owner is not None:
-            os.lchown(path, self._owner.user, self._owner.group)
+            posix.lchown(path, self._owner.user, self._owner.group)
         elif self._by_name and (owner := _owner(member.uname, member.gname)):
-            os.lchown(path, *owner)
+            posix.lchown(path, *owner)
         elif self._by_name:
             name = member.uname or f"number {member.uid}"
             text = (
@@ -226,13 +227,11 @@ def _move_revisions(file: Path, targets: list[Target]) -> None:
 
 @cache
 def _owner(user: str, group: str) -> Owner | None:
-    import grp  # only root asks, and Windows has none
-
     account = find_account(user)
     if account is None:
         return None
     try:
-        return account.user, grp.getgrnam(group).gr_gid
+        return account.user, posix.getgrnam(group).gr_gid
     except KeyError:
         return account.user, account.group
 

@@ -36,6 +36,7 @@ from vgd_kernel.features.backup.snapshots import SIDE_FILES, Snapshot, of_bytes,
 from vgd_kernel.features.backup.walking import Walk
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system import posix
 from vgd_kernel.system.files import atomic_writer, locked
 
 MOST_WARNINGS = 20
@@ -239,12 +240,9 @@ def _member(name: str, status: os.stat_result) -> tarfile.TarInfo:
 def _names(user: int, group: int) -> tuple[str, str]:
     """Return the names of an owner; on another machine the numbers are those of others."""
     names = ["", ""]
-    with contextlib.suppress(ImportError, KeyError):  # Windows; an account that was deleted
-        import grp
-        import pwd
-
-        names[0] = pwd.getpwuid(user).pw_name
-        names[1] = grp.getgrgid(group).gr_name
+    with contextlib.suppress(AttributeError, KeyError):  # Windows; an account that was deleted
+        names[0] = posix.getpwuid(user).pw_name
+        names[1] = posix.getgrgid(group).gr_name
     return names[0], names[1]
 
 

@@ -200,6 +200,8 @@ class Relay:
         if sys.platform == "win32":
             loop, reader = asyncio.get_running_loop(), asyncio.StreamReader()
             protocol = asyncio.StreamReaderProtocol(reader)
+            if not isinstance(loop, asyncio.ProactorEventLoop):
+                raise OSError("On Windows, deploy or serve the flow to use this node's routes.")
             transport, _ = await loop.create_pipe_connection(lambda: protocol, self._address)
             return reader, asyncio.StreamWriter(transport, protocol, reader, loop)
         return await asyncio.open_unix_connection(self._address)

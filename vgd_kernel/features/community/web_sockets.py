@@ -15,6 +15,7 @@ from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.http_server import LARGEST_MESSAGE_BYTES
 from vgd_kernel.services.network.layers import TRANSPORT
 from vgd_kernel.services.nodejs.process import Launch
+from vgd_kernel.system import posix
 from vgd_kernel.system.tasks import cancel_and_wait
 
 
@@ -58,7 +59,7 @@ class Handover:
         with suppress(OSError):
             own.recv(2**16)  # acknowledgements
         try:
-            count = socket.send_fds(own, [data], [transport.get_extra_info("socket").fileno()])
+            count = posix.send_fds(own, [data], [transport.get_extra_info("socket").fileno()])
         except OSError:
             return False
         if count < len(data):  # nothing can follow half a message

@@ -16,6 +16,9 @@ import sys
 import threading
 from pathlib import Path
 
+from vgd_kernel.system import posix
+from vgd_kernel.system.files import read_at
+
 SLOT_BYTES = 256
 SLOTS = 128
 """Further threads share slots, which at worst hides one of them."""
@@ -46,10 +49,10 @@ class Activity:
                 self._share(self._replace_file(key) if key else os.memfd_create(_NAME))
 
     def _replace_file(self, key: str) -> int:
-        path = _SHARED_MEMORY / f"{_NAME}-{os.getuid()}-{key}"
+        path = _SHARED_MEMORY / f"{_NAME}-{posix.getuid()}-{key}"
         with contextlib.suppress(FileNotFoundError):
             status = path.lstat()
-            if status.st_uid == os.getuid():
+            if status.st_uid == posix.getuid():
                 self.at_last_exit = _active(path.read_bytes())
             path.unlink()  # a server may still read the old one
         descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600)
@@ -64,7 +67,7 @@ class Activity:
             os.close(descriptor)
         else:
             self.descriptor = descriptor
-            os.register_at_fork(after_in_child=self._detach)
+            posix.register_at_fork(after_in_child=self._detach)
 
     def _detach(self) -> None:
         self._memory = bytearray(SLOTS * SLOT_BYTES)
@@ -98,13 +101,13 @@ class ActivityReader:
             path = Path(f"/proc/{pid:d}/fd/{descriptor:d}")
             with contextlib.suppress(OSError):
                 if _NAME in path.readlink().name:
-                    self._descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
+                    self._descriptor = os.open(path, os.O_RDONLY | posix.O_NONBLOCK)
 
     def read(self) -> frozenset[str] | None:
         """Return the replicas that are executing, or were at the exit; None if that is unknown."""
         if self._descriptor is not None:
             with contextlib.suppress(OSError):
-                return _active(os.pread(self._descriptor, SLOTS * SLOT_BYTES, 0))
+                return _active(read_at(self._descriptor, SLOTS * SLOT_BYTES, 0))
         return None
 
     def close(self) -> None:

@@ -21,9 +21,9 @@ A proxy may close the connection of a device, so there the server has to release
 from __future__ import annotations
 
 import math
-import time
 
 from vgd_kernel.services.uplink.pace import PACES
+from vgd_kernel.system.clock import boot_clock
 
 LEASE_S = 5.0
 """How long a lease lasts. A server takes a silent worker for lost after 2 s, and starts elsewhere
@@ -71,12 +71,6 @@ class Lease:
 def lease_s(uplink: str) -> float:
     """Return how long the lease of a worker lasts, given the name of its pace if it dials out."""
     return PACES[uplink].lease_s if uplink else LEASE_S
-
-
-def boot_clock() -> float:
-    """Return seconds of a clock that nobody sets."""
-    boottime = getattr(time, "CLOCK_BOOTTIME", None)
-    return time.monotonic() if boottime is None else time.clock_gettime(boottime)
 
 
 __all__ = ("LEASE_CHECK_S", "LEASE_S", "Lease", "boot_clock", "lease_s")

@@ -26,7 +26,8 @@ from vgd_kernel.services.confinement.meter import beyond
 from vgd_kernel.services.confinement.supervisor import Promise, Supervisor, error_of
 from vgd_kernel.services.confinement.turns import Turns
 from vgd_kernel.services.confinement.zygotes import Zygote
-from vgd_kernel.services.interrupts import INTERRUPT, interruptible
+from vgd_kernel.services.interrupts import interruptible
+from vgd_kernel.system.signals import INTERRUPT
 
 MOST_TIMERS = 10_000
 MOST_CHARACTERS = 10_000

@@ -16,6 +16,7 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.engine.guard import PolicyGuard
+from vgd_kernel.system import posix
 
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
 
@@ -58,7 +59,9 @@ class FileRequests:
 
     def _open(self, name: str, flags: int) -> io.FileIO:
         path = self._path(name, write=bool(flags & _WRITING))
-        flags = flags & (_WRITING | os.O_EXCL) | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY
+        flags = (
+            flags & (_WRITING | os.O_EXCL) | posix.O_NOFOLLOW | posix.O_NONBLOCK | posix.O_NOCTTY
+        )
         descriptor = os.open(path, flags, 0o666)
         if not stat.S_ISREG(mode := os.fstat(descriptor).st_mode):
             os.close(descriptor)

@@ -9,6 +9,8 @@ import struct
 from collections.abc import Callable, Iterable
 from functools import cache
 
+from vgd_kernel.system import posix
+
 _CREATE, _ADD_RULE, _RESTRICT = 444, 445, 446
 _NO_NEW_PRIVILEGES = 38
 
@@ -124,7 +126,7 @@ def ruleset(
 
 def _allow(rules: int, path: str, rights: int) -> None:
     try:
-        descriptor = os.open(path, os.O_PATH | os.O_CLOEXEC)
+        descriptor = os.open(path, posix.O_PATH | posix.O_CLOEXEC)
     except OSError:
         return
     try:

@@ -7,8 +7,9 @@ where both sides share a core.
 
 from __future__ import annotations
 
-import select
 from time import perf_counter
+
+from vgd_kernel.system import posix
 
 LOOK_S = 60e-6
 
@@ -20,8 +21,8 @@ class Lookout:
 
     def __init__(self, descriptor: int) -> None:
         """Take the socket's descriptor."""
-        poll = select.poll()
-        poll.register(descriptor, select.POLLIN)
+        poll = posix.poll()
+        poll.register(descriptor, posix.POLLIN)
         self._poll = poll.poll
         self._pause = self._skipping = 0
 

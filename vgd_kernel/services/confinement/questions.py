@@ -17,6 +17,7 @@ from vgd_kernel.model.confinement import Policy, SandboxError
 from vgd_kernel.model.errors import MessageError, VgdError
 from vgd_kernel.services.confinement.connection import Outlet
 from vgd_kernel.services.confinement.frames import ANSWER, Codec
+from vgd_kernel.system import posix
 
 CONNECT_S = 10.0
 
@@ -66,7 +67,7 @@ class Answers:
     def _send(self, value: Any) -> None:
         if isinstance(value, socket.socket | io.FileIO):
             with value, suppress(OSError):
-                socket.send_fds(self._end, [self._codec.write(ANSWER, 0, {})], [value.fileno()])
+                posix.send_fds(self._end, [self._codec.write(ANSWER, 0, {})], [value.fileno()])
             return
         try:
             self._outlet.write(self._codec.write(ANSWER, 0, {"value": value}))

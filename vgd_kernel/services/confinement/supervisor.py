@@ -26,6 +26,7 @@ from vgd_kernel.services.confinement.layers import Layers, refusal
 from vgd_kernel.services.confinement.meter import Meter, beyond, beyond_memory
 from vgd_kernel.services.confinement.questions import Answers, connect
 from vgd_kernel.services.confinement.zygotes import Fork, Zygote
+from vgd_kernel.system import posix
 
 BUSY_LOOK_S, IDLE_LOOK_S = 0.05, 1.0
 
@@ -223,7 +224,7 @@ class Supervisor:
     def _cause_of_death(self, code: int | None) -> SandboxError:
         if code == frames.OUT_OF_MEMORY:
             return beyond_memory(self._policy)
-        if code == -signal.SIGSYS:
+        if code == -posix.SIGSYS:
             tried = "start, signal or trace a process, or to change the system"
             return beyond("system", f"made a forbidden system call (to {tried})")
         how = f"with exit code {code}"

@@ -21,6 +21,7 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.services.confinement.orders import FORK, ORDER, REAP, REPLY
 from vgd_kernel.services.confinement.view import View, import_path
+from vgd_kernel.system import posix
 from vgd_kernel.system.process import DEVNULL, last_lines, run, spawn, wait_or_kill
 
 ANSWER_S = 120.0
@@ -147,7 +148,7 @@ class Zygote:
             raise ConnectionResetError("there is no zygote")
         control = self._running[1]
         try:
-            socket.send_fds(control, [order], descriptors)
+            posix.send_fds(control, [order], descriptors)
             return _reply(control)
         except OSError:
             self.close()

@@ -18,13 +18,13 @@ from typing import IO, Any
 from vgd_kernel.services.heavy.pickling import Parts, pack, unpack
 from vgd_kernel.services.heavy.pipe import read, write
 from vgd_kernel.services.heavy.work import load_work, perform
-from vgd_kernel.services.interrupts import INTERRUPT
+from vgd_kernel.system.signals import INTERRUPT, handle_signal
 
 
 def main() -> None:
     """Do one piece of work after the other."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl+C is for the process that started it
-    signal.signal(INTERRUPT, signal.default_int_handler)
+    handle_signal(INTERRUPT, signal.default_int_handler)
     requests, answers = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
     with open(os.devnull, "rb") as nothing:  # noqa: PTH123 - a device
         os.dup2(nothing.fileno(), 0)

@@ -9,8 +9,8 @@ from typing import Any
 from vgd_kernel.model.errors import NodeMemoryError
 from vgd_kernel.services.heavy.pickling import pack, pack_message, unpack
 from vgd_kernel.services.heavy.pipe import read, write
-from vgd_kernel.services.interrupts import INTERRUPT
-from vgd_kernel.system.process import PIPE, spawn
+from vgd_kernel.system.process import PIPE, signal_child, spawn
+from vgd_kernel.system.signals import INTERRUPT
 
 COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.services.heavy.child")
 
@@ -66,7 +66,7 @@ class WorkProcess:
 
     def interrupt(self) -> None:
         """Raise `KeyboardInterrupt` in the work that it is doing."""
-        self._process.send_signal(INTERRUPT)
+        signal_child(self._process, INTERRUPT)
 
     def kill(self) -> None:
         """End it at once, whatever it is doing; may be called from any thread."""

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
+from vgd_kernel.system.address_space import address_limit_bytes
+
 V8_BYTES = 1_600_000_000_000
 """Address space that V8 reserves, at most; it uses little of it. Without it V8 ends the process."""
 
 
 def lacking() -> str:
     """Return why JavaScript cannot run here, as a sentence; empty when it can."""
-    try:
-        import resource
-    except ImportError:  # Windows has no such limits
-        return ""
-    limit, _ = resource.getrlimit(resource.RLIMIT_AS)
-    if limit == resource.RLIM_INFINITY or limit >= V8_BYTES:
+    limit = address_limit_bytes()
+    if limit >= V8_BYTES:
         return ""
     return (
         f"JavaScript cannot run: this process is limited to {limit / 1000000000.0:.0f} GB of "

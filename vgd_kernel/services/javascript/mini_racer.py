@@ -27,6 +27,7 @@ from vgd_kernel.services.javascript.guard import Guard
 from vgd_kernel.services.javascript.libraries import load_library, part
 from vgd_kernel.services.javascript.native import native
 from vgd_kernel.services.javascript.posted import PostedV8
+from vgd_kernel.services.javascript.self_test import verified
 from vgd_kernel.services.javascript.v8 import V8, EndedError, missing
 
 MEMORY_LIMIT_BYTES = 256 * 2**20
@@ -71,7 +72,7 @@ def _new_v8(memory_bytes: int) -> V8:
         functions = native()
     except ImportError as error:
         raise missing() from error
-    if functions is None:
+    if functions is None or not verified(functions, _guard):
         return PostedV8(_guard, memory_bytes)
     return DirectV8(functions, _guard, memory_bytes)
 

@@ -11,8 +11,8 @@ import sys
 from functools import lru_cache
 from typing import Any
 
-_KNOWN = b"14.4."
-"""The V8 whose interface was read for this file; mini-racer 0.14 has it."""
+_KNOWN = b"14.4.258.23"
+"""The V8 whose interface was read for this file; mini-racer 0.14.1 has it."""
 
 _FLAGS = ("--single-threaded", "--no-memory-protection-keys")
 """mini-racer's own flag, and: threads that were there before V8 may run its code."""
@@ -196,7 +196,7 @@ def native() -> Native | None:
         library = init_mini_racer(flags=_FLAGS)
     except LibAlreadyInitializedError:
         return None
-    if not library.mr_v8_version().startswith(_KNOWN):
+    if library.mr_v8_version() != _KNOWN:
         return None
     try:
         return Native(library._name)

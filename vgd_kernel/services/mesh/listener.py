@@ -13,6 +13,7 @@ import ssl
 from collections.abc import Awaitable, Callable
 
 from vgd_kernel.services.mesh.connection import Stream
+from vgd_kernel.system.selector import selector_of
 from vgd_kernel.system.tasks import TaskSet
 
 HANDSHAKE_LIMIT_S = 10.0
@@ -48,13 +49,13 @@ class Listener:
         self, serve: Callable[[Stream], Awaitable[object]], context: ssl.SSLContext | None = None
     ) -> None:
         """Serve each connection, by TLS with a context, until cancelled; then end them all."""
-        loop, knocked = asyncio.get_running_loop(), asyncio.Event()
+        selector, knocked = selector_of(asyncio.get_running_loop()), asyncio.Event()
         descriptor = self._socket.fileno()
         try:
             while True:
-                loop.add_reader(descriptor, knocked.set)
+                selector.add_reader(descriptor, knocked.set)
                 await knocked.wait()
-                loop.remove_reader(descriptor)
+                selector.remove_reader(descriptor)
                 knocked.clear()
                 try:
                     accepted, _ = self._socket.accept()
@@ -66,7 +67,7 @@ class Listener:
                     continue
                 adopt(self._tasks, accepted, serve, context)
         finally:
-            loop.remove_reader(descriptor)
+            selector.remove_reader(descriptor)
             self.close()
             await self._tasks.close()
 

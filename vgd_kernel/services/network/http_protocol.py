@@ -10,7 +10,7 @@ Whoever opens connections and says nothing, or goes on with a header for ever, w
 memory and connections. Node.js has the same limits: ``--max-http-header-size``,
 ``server.headersTimeout`` and ``server.requestTimeout`` (https://nodejs.org/api/http.html).
 
-Source: uvicorn 0.40 to 0.54, ``httptools_impl.py``: `_Exchange.answer` does what
+Source: uvicorn 0.45 to 0.54, ``httptools_impl.py``: `_Exchange.answer` does what
 ``RequestResponseCycle.send`` does at the end of an answer. uvicorn promises none of this, so
 `missing_parts` looks whether all of it is there; without it uvicorn's own protocol serves flows.
 """

@@ -318,7 +318,7 @@ def _protocol_of(config: Any, routes: Routes) -> Callable[..., Any]:
         return partial(FlowHttpProtocol, routes=routes)
     logger.warning(
         "This uvicorn version is untested and lacks %s. Flows are served more slowly and without "
-        "request header limits. Install a version from 0.40 to 0.54.",
+        "request header limits. Install a version from 0.45 to 0.54.",
         missing,
     )
     protocol: Callable[..., Any] = config.http_protocol_class

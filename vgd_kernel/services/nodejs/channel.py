@@ -6,7 +6,6 @@ hand sockets down: there Node.js opens a named pipe, which two threads join to t
 
 from __future__ import annotations
 
-import asyncio
 import secrets
 import socket
 import sys
@@ -14,9 +13,9 @@ import threading
 from collections.abc import Iterator
 from contextlib import suppress
 from multiprocessing.connection import Listener
-from typing import Any
 
 from vgd_kernel.system.rpc import framed, take_frames
+from vgd_kernel.system.selector import Selector
 
 _CHUNK_BYTES = 2**16
 
@@ -30,8 +29,8 @@ class Channel:
         inherited: File descriptors that the process has to be started with.
     """
 
-    def __init__(self, selector: Any) -> None:
-        """Open both ends; ``selector`` has ``add_writer`` and ``remove_writer`` of a loop."""
+    def __init__(self, selector: Selector) -> None:
+        """Open both ends."""
         self.socket, self._far = socket.socketpair()
         self.socket.setblocking(False)
         self._selector = selector
@@ -105,15 +104,6 @@ class Channel:
         self._far.close()
 
 
-def selector_of(loop: asyncio.AbstractEventLoop) -> Any:
-    """Return what watches sockets for a loop; Windows's default loop cannot do it itself."""
-    if sys.platform == "win32" and isinstance(loop, asyncio.ProactorEventLoop):
-        from tornado.platform.asyncio import SelectorThread
-
-        return SelectorThread(loop)
-    return loop
-
-
 def join(listener: Listener, end: socket.socket) -> None:
     """Pass bytes between a socket and the first client of a pipe, until either is closed."""
 
@@ -130,4 +120,4 @@ def join(listener: Listener, end: socket.socket) -> None:
             end.sendall(pipe.recv_bytes())
 
 
-__all__ = ("Channel", "join", "selector_of")
+__all__ = ("Channel", "join")

@@ -25,10 +25,12 @@ from typing import Any
 
 import msgpack
 
-from vgd_kernel.services.nodejs.channel import Channel, selector_of
+from vgd_kernel.services.nodejs.channel import Channel
 from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.executable import NodeJs
+from vgd_kernel.system import posix
 from vgd_kernel.system.process import PIPE, STDOUT, describe_exit, kill_group, lifeline, spawn
+from vgd_kernel.system.selector import selector_of, wait_for_sockets
 
 logger = logging.getLogger(__name__)
 
@@ -118,9 +120,9 @@ class NodeProcess:
         self._on_output = on_output
         self._calls, self._answers = Channel(self._selector), Channel(self._selector)
         self._pack_plain = msgpack.Packer(use_bin_type=False).pack
-        self._poll = select.poll() if hasattr(select, "poll") else None
+        self._poll = posix.poll() if hasattr(select, "poll") else None
         if self._poll:
-            self._poll.register(self._answers.socket, select.POLLIN)
+            self._poll.register(self._answers.socket, posix.POLLIN)
         self._output: deque[str] = deque(maxlen=_LAST_LINES)
         self._child: subprocess.Popen[bytes] | None = None
         self._kill_reason = ""
@@ -193,15 +195,7 @@ class NodeProcess:
         for channel in channels:
             channel.flush()
         sending = [channel.socket for channel in channels if channel.unsent_bytes]
-        if hasattr(select, "poll"):  # `select` refuses descriptors from 1024 on
-            poll = select.poll()
-            for end in sending:
-                poll.register(end, select.POLLOUT)
-            answering = select.POLLOUT if self._answers.unsent_bytes else 0
-            poll.register(self._answers.socket, select.POLLIN | answering)
-            poll.poll(timeout_s * 1000)
-        else:
-            select.select([self._answers.socket], sending, [], timeout_s)
+        wait_for_sockets(self._answers.socket, sending, timeout_s)
         return self._receive() is not None
 
     def kill(self, reason: str = "was stopped") -> None:
@@ -335,8 +329,6 @@ class NodeProcess:
         self._heartbeat.cancel()
         self._calls.close()
         self._answers.close()
-        if self._selector is not self._loop:
-            self._selector.close()
         output = tuple(self._output)
         if any("heap out of memory" in line for line in output):
             reason = "ran out of memory"

@@ -15,6 +15,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.system.selector import selector_of
 
 if TYPE_CHECKING:
     import zmq
@@ -76,7 +77,8 @@ class LoopSocket:
         self._hear = hear
         self._descriptor = socket.fileno()
         self._looking = False
-        self._loop.add_reader(self._descriptor, self._look)
+        self._selector = selector_of(self._loop)
+        self._selector.add_reader(self._descriptor, self._look)
         self.look_soon()
 
     def send(self, frames: Sequence[Any]) -> bool:
@@ -123,7 +125,7 @@ class LoopSocket:
     def close(self, linger_ms: int = 0) -> None:
         """Close it; what was sent may take so long to go out."""
         if not self._socket.closed:
-            self._loop.remove_reader(self._descriptor)
+            self._selector.remove_reader(self._descriptor)
             self._socket.close(linger_ms)
 
 

@@ -18,6 +18,7 @@ from vgd_kernel.features.hub.cli.hub_folder import hub_in
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.sizes import size_text
 from vgd_kernel.settings import Settings, secrets_folder, state_folder
+from vgd_kernel.system.signals import handle_signal
 
 if TYPE_CHECKING:
     from vgd_kernel.features.backup.contents import Places
@@ -84,7 +85,7 @@ def working(text: str, arguments: argparse.Namespace) -> Iterator[Tell]:
     if arguments.own_process:
         for name in ("SIGTERM", "SIGHUP"):
             if hasattr(signal, name) and signal.getsignal(getattr(signal, name)) != signal.SIG_IGN:
-                signal.signal(getattr(signal, name), signal.default_int_handler)
+                handle_signal(getattr(signal, name), signal.default_int_handler)
     try:
         with Progress(text, unit="MB") as show:
             yield lambda done, of: show(done // 1_000_000, of=max(1, of // 1_000_000))

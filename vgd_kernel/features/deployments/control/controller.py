@@ -69,6 +69,7 @@ from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.process import describe_exit
+from vgd_kernel.system.signals import KILL
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 if TYPE_CHECKING:
@@ -530,7 +531,7 @@ def _cause(link: Link, exit_code: int | None) -> Cause:
         return "stuck"
     if exit_code is None:
         return "unknown"
-    return "stopped" if -exit_code in (0, signal.SIGTERM, signal.SIGKILL) else "crash"
+    return "stopped" if -exit_code in (0, signal.SIGTERM, KILL) else "crash"
 
 
 __all__ = ("Controller",)

@@ -27,8 +27,9 @@ from vgd_kernel.services.cluster.config import PORTS_PER_WORKER, ClusterSettings
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.system.files import write_whole
 from vgd_kernel.system.http import LOOPBACK, is_loopback
-from vgd_kernel.system.process import Process, runs, send_signal, start
+from vgd_kernel.system.process import Process, runs, start
 from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.system.signals import KILL, send_signal
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
@@ -251,7 +252,7 @@ class EmbeddedCluster:
         is_expected = self._closing.is_set() or name not in self._names
         level = logging.INFO if is_expected else logging.WARNING
         logger.log(level, "Worker %s exited with code %d", name, code)
-        return was_ready and code == -signal.SIGKILL
+        return was_ready and code == -KILL
 
     async def _end_of(self, process: psutil.Process) -> None:
         """Wait for a process that is not our child, so that nobody tells us when it ends."""
@@ -288,7 +289,7 @@ class EmbeddedCluster:
     def lost(self, card: WorkerCard) -> None:
         """End a worker that the server has lost but that may still be there, say frozen."""
         if not card.uplink and card.pid in self._pids.values():
-            send_signal(card.pid, signal.SIGKILL)
+            send_signal(card.pid, KILL)
 
     async def exit_code(self, card: WorkerCard) -> int | None:
         """Return the exit code of a worker that has just ended; None if it is not known."""
@@ -305,14 +306,14 @@ class EmbeddedCluster:
         self._may_spawn.set()
         self._signal(signal.SIGTERM)
         if not await self._tasks.wait(STOP_LIMIT_S):
-            self._signal(signal.SIGKILL)
+            self._signal(KILL)
             await self._tasks.wait(STOP_LIMIT_S)
         await self._tasks.close()
         self._write("workers.json", {})
         if self._scheduler is not None:
             await self._scheduler.close()
 
-    def _signal(self, number: signal.Signals) -> None:
+    def _signal(self, number: int) -> None:
         for pid in self._pids.values():
             send_signal(pid, number)
 

@@ -13,7 +13,6 @@ import logging
 import os
 import secrets
 import shutil
-import signal
 import tempfile
 import time
 import weakref
@@ -58,6 +57,7 @@ from vgd_kernel.services.telemetry.metrics_port import metrics_port
 from vgd_kernel.services.wires import Exchange
 from vgd_kernel.services.wires.sockets import Authorize
 from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.system.signals import on_stop_request
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 if TYPE_CHECKING:
@@ -98,7 +98,7 @@ async def serve(
     has_own_signals, stop = stop is None, stop or asyncio.Event()
     end = partial(_end, stop, options.restart)
     if has_own_signals:
-        _call_on_signals(end)
+        on_stop_request(end)
     if options.restart is not None:
         options.restart.stop = stop.set
     identity, home = used_identity(options.scheduler, options.identity), options.home
@@ -351,13 +351,6 @@ def _end(stop: asyncio.Event, restart: Restart | None) -> None:
     if restart is not None:
         restart.is_canceled = True
     stop.set()
-
-
-def _call_on_signals(end: Callable[[], None]) -> None:
-    loop = asyncio.get_running_loop()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        with contextlib.suppress(NotImplementedError):  # Windows: Ctrl+C raises instead
-            loop.add_signal_handler(number, end)
 
 
 async def _end_as_orphan(endpoint: Endpoint, timeout_s: float, stop: asyncio.Event) -> None:

@@ -16,6 +16,7 @@ from typing import Any
 
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system import posix
 
 FIRST_PERSON = 1000
 """Lowest user id of people; those below are the system's, and no user of a hub becomes one."""
@@ -42,7 +43,7 @@ class Account:
 
     def process(self) -> dict[str, Any]:
         """Return what `subprocess.Popen` needs to start a process of this account."""
-        groups = os.getgrouplist(self.name, self.group)
+        groups = posix.getgrouplist(self.name, self.group)
         return {"user": self.user, "group": self.group, "extra_groups": groups}
 
     def variables(self) -> dict[str, str]:
@@ -107,10 +108,8 @@ def home_of(name: str, settings: SpaceSettings, folder: Path) -> SpaceHome:
 
 def find_account(name: str) -> Account | None:
     """Return an account of this machine, None when there is none of that name."""
-    import pwd  # not on Windows, which has no root either
-
     try:
-        found = pwd.getpwnam(name)
+        found = posix.getpwnam(name)
     except KeyError:
         return None
     return Account(name, found.pw_uid, found.pw_gid, Path(found.pw_dir))

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.services.states.surveying import DATABASE
+from vgd_kernel.system.files import disk_bytes
 from vgd_kernel.system.sqlite import opened
 
 _OF_DEPLOYMENTS = """
@@ -50,7 +51,7 @@ def measure(root: Path, state: Path, ending: threading.Event) -> DiskUse:
             for entry in entries:
                 with contextlib.suppress(OSError):
                     status = entry.stat(follow_symlinks=False)
-                    size = status.st_blocks * 512 if os.name == "posix" else status.st_size
+                    size = disk_bytes(status)
                     total += size
                     of_runs[run] += size
                     if entry.is_dir(follow_symlinks=False):

@@ -37,7 +37,7 @@ from vgd_kernel.features.hub.usage.throttle import Throttle
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.system.process import send_signal
+from vgd_kernel.system.signals import send_signal
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:

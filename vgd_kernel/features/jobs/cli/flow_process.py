@@ -43,9 +43,10 @@ from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.history.retry import Retry
 from vgd_kernel.services.history.stored import StoredRun
 from vgd_kernel.services.history.writer import HistoryWriter
-from vgd_kernel.services.interrupts import INTERRUPT, STOP_GRACE_S, interrupt_all
+from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.settings import read_settings
+from vgd_kernel.system.signals import INTERRUPT, signal_main_thread
 
 FIRST = (
     {"id": "tab", "type": "tab"},
@@ -174,7 +175,7 @@ class _Stop:
         """Make the loop raise `KeyboardInterrupt`; see `Reports.on_stop`."""
         self._loop.call_soon_threadsafe(self._leave_loop)
         if not self.is_interrupted.wait(BLOCKED_S):
-            signal.pthread_kill(threading.main_thread().ident or 0, INTERRUPT)
+            signal_main_thread(INTERRUPT)
         return True
 
     def interrupt(self, *_: object) -> None:

@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import json
 import os
-import select
 import threading
 from collections.abc import Coroutine, Mapping, Sequence
 from pathlib import Path
@@ -21,6 +20,7 @@ from vgd_kernel.features.jobs.running.processes import Processes
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
 from vgd_kernel.system.process import Process, end_tree
+from vgd_kernel.system.selector import wait_for_pipes
 
 EXIT_S = 2.0
 """Time after the grace period in which a process ends itself; then it is killed from outside."""
@@ -146,14 +146,12 @@ class RunLog:
         self._written.wait()
 
     def _copy(self) -> None:
-        poll = select.poll()
-        poll.register(self._pipe, select.POLLIN)
-        poll.register(self._woken, select.POLLIN)
+        pipes = [self._woken, self._pipe]
         self._append(b"")  # a run that prints nothing has an empty log
         try:
-            while self._woken not in (ready := dict(poll.poll())):
+            while self._woken not in (ready := wait_for_pipes(pipes)):
                 if not self._take():
-                    poll.unregister(self._pipe)
+                    pipes.remove(self._pipe)
             if self._pipe in ready:
                 self._take()
             if self._tail:

@@ -19,6 +19,7 @@ from vgd_kernel.model.secrecy import redact
 from vgd_kernel.services.discretion import print_no_secrets
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.system.process import descendants, end_children, kill_all, runs
+from vgd_kernel.system.selector import wait_for_end_of_input
 
 
 class Reports:
@@ -43,7 +44,7 @@ class Reports:
 
     def wait_for_stop(self) -> None:
         """Wait until the standard input closes; then interrupt the run, and exit in time."""
-        sys.stdin.read()
+        wait_for_end_of_input()
         deadline = time.monotonic() + STOP_GRACE_S
         try:
             # an interrupt may orphan some of them

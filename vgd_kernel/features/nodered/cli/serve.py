@@ -8,12 +8,10 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import contextlib
 import importlib.util
 import logging
 import os
 import platform
-import signal
 import sys
 from importlib.metadata import version
 from pathlib import Path
@@ -21,6 +19,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.features.nodered.settings import ServeSettings
+from vgd_kernel.system.signals import on_stop_request
 
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.admin import ServedRuntime
@@ -182,10 +181,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     if arguments.join:
         await _join(arguments.join, settings, folder.resolve(), has_file=file is not None)
     ended = asyncio.Event()
-    loop = asyncio.get_running_loop()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        with contextlib.suppress(NotImplementedError):  # Windows has no signal handlers on loops
-            loop.add_signal_handler(number, ended.set)
+    on_stop_request(ended.set)
     logger = logging.getLogger(__name__)
     # Node-RED keeps credentials there, wherever its flows file lies
     node_red = Path.home() / ".node-red" if arguments.folder is None else None
@@ -223,7 +219,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     if file is None:
         # uiHost does not open the REST API to the network
         settings = settings.with_values({"network": {"http_host": own_host}})
-        beside = loop.create_task(
+        beside = asyncio.get_running_loop().create_task(
             _keep_platform(settings, environment, served, folder.resolve(), waiting)
         )
     try:

@@ -11,6 +11,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from vgd_kernel.system import posix
 from vgd_kernel.system.files import lock_file
 
 
@@ -31,7 +32,7 @@ def scratch_folder() -> Iterator[Path]:
 def _remove_if_abandoned(folder: Path) -> None:
     with contextlib.suppress(OSError):
         # An empty one may be about to be locked.
-        if folder.lstat().st_uid == os.getuid() and any(folder.iterdir()):
+        if folder.lstat().st_uid == posix.getuid() and any(folder.iterdir()):
             with _locked(folder):
                 shutil.rmtree(folder)
 

@@ -34,7 +34,7 @@ from vgd_kernel.services.confinement.inside.link import Link, current_job
 from vgd_kernel.services.confinement.inside.node import InnerNode
 from vgd_kernel.services.confinement.lookout import Lookout
 from vgd_kernel.services.confinement.objects import ColumnCodec, InnerCodec
-from vgd_kernel.services.interrupts import INTERRUPT
+from vgd_kernel.system.signals import INTERRUPT
 
 FORMATTERS = "IPython.core.formatters"
 """The module that would make HTML of what a node displays."""

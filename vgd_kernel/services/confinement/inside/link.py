@@ -15,6 +15,7 @@ from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.services.confinement.frames import EFFECT, HEAD, QUESTION, Codec
+from vgd_kernel.system import posix
 
 current_job: ContextVar[int] = ContextVar("current_job", default=0)
 
@@ -96,7 +97,7 @@ class Link:
         """
         with self._asking:
             self.send(QUESTION, {"call": call, **arguments})
-            data, descriptors, _, _ = socket.recv_fds(self._socket, 1 << 16, 1)
+            data, descriptors, _, _ = posix.recv_fds(self._socket, 1 << 16, 1)
             frame = bytearray(data)
             while len(frame) < HEAD.size or len(frame) < HEAD.size + HEAD.unpack_from(frame)[2]:
                 frame += self._socket.recv(1 << 16) or os._exit(0)

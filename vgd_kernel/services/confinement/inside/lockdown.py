@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import os
-import resource
-import signal
 import struct
 import sys
 import tempfile
@@ -12,6 +10,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 
 from vgd_kernel.services.confinement import landlock, seccomp
+from vgd_kernel.system import posix
+from vgd_kernel.system.signals import KILL
 
 MOST_FILES = 128
 
@@ -20,8 +20,8 @@ RESERVED_BYTES = 2 << 30
 
 _DEATH_SIGNAL, _DUMPABLE, _NO_NEW_PRIVILEGES = 1, 4, 38
 _CAPABILITIES_3 = 0x20080522
-_KILL = int(signal.SIGKILL)
-_PAGE_BYTES = resource.getpagesize()
+_KILL = int(KILL)
+_PAGE_BYTES = posix.sysconf("SC_PAGE_SIZE")
 
 
 class Lockdown:
@@ -92,17 +92,17 @@ def _sizes() -> tuple[int, int]:
 
 def _limit(memory_bytes: int, file_bytes: int) -> None:
     limits = [
-        (resource.RLIMIT_CORE, 0),
-        (resource.RLIMIT_FSIZE, file_bytes),
-        (resource.RLIMIT_NOFILE, MOST_FILES),
+        (posix.RLIMIT_CORE, 0),
+        (posix.RLIMIT_FSIZE, file_bytes),
+        (posix.RLIMIT_NOFILE, MOST_FILES),
     ]
     space, data = _sizes()
     if space:  # elsewhere only the supervisor watches memory
-        limits.append((resource.RLIMIT_DATA, data + memory_bytes))
-        limits.append((resource.RLIMIT_AS, space + memory_bytes + RESERVED_BYTES))
+        limits.append((posix.RLIMIT_DATA, data + memory_bytes))
+        limits.append((posix.RLIMIT_AS, space + memory_bytes + RESERVED_BYTES))
     for name, most in limits:
         try:
-            resource.setrlimit(name, (most, most))
+            posix.setrlimit(name, (most, most))
         except ValueError:  # the limit is lower already
             continue
 

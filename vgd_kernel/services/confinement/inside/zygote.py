@@ -14,9 +14,7 @@ import gc
 import importlib
 import os
 import shutil
-import signal
 import socket
-import struct
 import sys
 from contextlib import suppress
 from itertools import count
@@ -28,10 +26,10 @@ from vgd_kernel.services.confinement.inside.lockdown import Lockdown
 from vgd_kernel.services.confinement.inside.manners import adopt, watch
 from vgd_kernel.services.confinement.inside.rehearsal import rehearse
 from vgd_kernel.services.confinement.orders import ORDER, REAP, REPLY
+from vgd_kernel.system import posix
+from vgd_kernel.system.signals import KILL
 
 IDLE_S = 120.0
-
-_SOCKETS = struct.Struct("ii")
 
 
 def serve(
@@ -67,7 +65,7 @@ def serve(
         control.sendall(REPLY.pack(0, 0))
         for number in count():
             control.settimeout(None if workers else IDLE_S)
-            order, passed, _, _ = control.recvmsg(ORDER.size, socket.CMSG_LEN(_SOCKETS.size))
+            order, passed, _, _ = posix.recv_fds(control, ORDER.size, 2)
             if len(order) < ORDER.size:
                 break
             kind, first, second = ORDER.unpack(order)
@@ -75,7 +73,7 @@ def serve(
                 workers.discard(first)
                 reply = os.waitstatus_to_exitcode(os.waitpid(first, 0)[1]), 0
             else:
-                sockets = _SOCKETS.unpack(passed[0][2])
+                sockets = tuple(passed)
                 try:
                     reply = template.fork(sockets, f"{folder}/{number}", first, second), number
                     workers.add(reply[0])
@@ -83,7 +81,7 @@ def serve(
                     reply = 0, error.errno or 0
             control.sendall(REPLY.pack(*reply))
     for pid in workers:
-        os.kill(pid, signal.SIGKILL)
+        os.kill(pid, KILL)
     shutil.rmtree(folder, ignore_errors=True)
     os._exit(0)
 
@@ -106,7 +104,7 @@ class _Template:
         """Return the process id of a new worker, which alone has the sockets from now on."""
         try:
             os.mkdir(scratch, 0o700)  # noqa: PTH102 - saves pages
-            return os.fork() or self._work(sockets, scratch, memory_bytes, file_bytes)
+            return int(posix.fork()) or self._work(sockets, scratch, memory_bytes, file_bytes)
         finally:
             os.close(sockets[0])
             os.close(sockets[1])

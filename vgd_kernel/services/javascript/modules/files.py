@@ -14,6 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.js.system_errors import described
+from vgd_kernel.system import posix
+from vgd_kernel.system.files import read_at, write_at
 
 _FLAGS = {
     "r": os.O_RDONLY,
@@ -50,11 +52,11 @@ def _write(file: str | int, data: bytes, flags: str, mode: int) -> None:
 
 
 def _read_at(file: int, length: int, position: int | None) -> bytes:
-    return os.read(file, length) if position is None else os.pread(file, length, position)
+    return os.read(file, length) if position is None else read_at(file, length, position)
 
 
 def _write_at(file: int, data: bytes, position: int | None) -> int:
-    return os.write(file, data) if position is None else os.pwrite(file, data, position)
+    return os.write(file, data) if position is None else write_at(file, data, position)
 
 
 def _stat(found: os.stat_result) -> dict[str, Any]:
@@ -124,7 +126,7 @@ def _folder(prefix: str) -> str:
 _FILES: dict[str, Callable[..., Any]] = {
     "access": _access,
     "chmod": os.chmod,
-    "chown": os.chown,
+    "chown": lambda path, user, group: posix.chown(path, user, group),
     "close": os.close,
     "copy": _copy,
     "cp": _copy_tree,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import getpass
 import os
 import platform
 import re
@@ -11,7 +12,6 @@ import socket
 import struct
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from ipaddress import IPv6Address, ip_interface
@@ -19,6 +19,9 @@ from pathlib import Path
 from typing import Any
 
 import psutil  # type: ignore[import-untyped]  # it has no types
+
+from vgd_kernel.system import posix
+from vgd_kernel.system.clock import boot_clock
 
 _GET_ADDRESS, _GET_MASK = 0x8915, 0x891B
 """What Linux's ``ioctl`` is asked for (netdevice(7)); it refuses elsewhere."""
@@ -28,12 +31,12 @@ def _memory(name: str) -> int:
     with suppress(OSError):  # /proc cannot be read under a sandbox
         memory = psutil.virtual_memory()
         return int(memory.total if name == "totalmem" else memory.available)
-    pages = os.sysconf("SC_PHYS_PAGES" if name == "totalmem" else "SC_AVPHYS_PAGES")
-    return pages * os.sysconf("SC_PAGE_SIZE")
+    pages = posix.sysconf("SC_PHYS_PAGES" if name == "totalmem" else "SC_AVPHYS_PAGES")
+    return int(pages * posix.sysconf("SC_PAGE_SIZE"))
 
 
 def _uptime() -> float:
-    return round(time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)), 2)
+    return round(boot_clock(), 2)
 
 
 def _processors() -> list[dict[str, Any]]:
@@ -59,9 +62,10 @@ def _processors() -> list[dict[str, Any]]:
 
 
 def _user() -> dict[str, Any]:
-    import pwd
-
-    found = pwd.getpwuid(os.getuid())
+    if sys.platform == "win32":
+        name, home = getpass.getuser(), str(Path.home())
+        return {"uid": -1, "gid": -1, "username": name, "homedir": home, "shell": None}
+    found = posix.getpwuid(posix.getuid())
     return {
         "uid": found.pw_uid,
         "gid": found.pw_gid,
@@ -73,6 +77,12 @@ def _user() -> dict[str, Any]:
 
 def _addresses() -> Iterator[tuple[str, str, int]]:
     """Yield interfaces with their addresses, as ``address/bits``, and scopes."""
+    if sys.platform != "linux":
+        for name, addresses in psutil.net_if_addrs().items():
+            for each in addresses:
+                if each.family == socket.AF_INET and each.netmask:
+                    yield name, f"{each.address}/{each.netmask}", 0
+        return
     import fcntl
 
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
@@ -119,7 +129,7 @@ _SYSTEM: dict[str, Callable[[], Any]] = {
     "freemem": lambda: _memory("freemem"),
     "homedir": lambda: str(Path.home()),
     "hostname": socket.gethostname,
-    "loadavg": lambda: list(os.getloadavg()),
+    "loadavg": lambda: list(psutil.getloadavg()),
     "machine": platform.machine,
     "networkInterfaces": _interfaces,
     "platform": lambda: sys.platform,

@@ -16,6 +16,7 @@ from typing import TypedDict
 
 from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.services.confinement.view import LOADERS, View
+from vgd_kernel.system import posix
 
 _SPARE_MIB = 1024
 """Room above the limit of memory for stacks and compiled code, which are reserved and not used."""
@@ -43,17 +44,15 @@ class Rules(TypedDict):
 
 def confine(rules: Rules, program: str) -> None:
     """Give up the rights of this process, which must have no other thread."""
-    import resource
-
     limits = {
-        resource.RLIMIT_DATA: (2 * rules["memory_mib"] + _SPARE_MIB) * 2**20,
-        resource.RLIMIT_FSIZE: rules["scratch_mib"] * 2**20,
-        resource.RLIMIT_NOFILE: 1024,
-        resource.RLIMIT_CORE: 0,
+        posix.RLIMIT_DATA: (2 * rules["memory_mib"] + _SPARE_MIB) * 2**20,
+        posix.RLIMIT_FSIZE: rules["scratch_mib"] * 2**20,
+        posix.RLIMIT_NOFILE: 1024,
+        posix.RLIMIT_CORE: 0,
     }
     for kind, limit in limits.items():
         with suppress(ValueError):  # it is lower already
-            resource.setrlimit(kind, (limit, limit))
+            posix.setrlimit(kind, (limit, limit))
     executes = not rules["is_isolate"]
     if "Landlock" in rules["layers"]:
         landlock.restrict(

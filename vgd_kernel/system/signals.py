@@ -1,0 +1,115 @@
+"""Signals between our processes.
+
+On Windows, `os.kill` ends a process without running its handlers, so a worker could not save its
+state. There, a process that handles a signal waits for a named event, which `send_signal` sets.
+"""
+
+from __future__ import annotations
+
+import _thread
+import os
+import signal
+import sys
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cache
+from types import FrameType
+from typing import Any
+
+KILL = 9
+"""SIGKILL. On Windows it becomes the exit code."""
+
+if sys.platform == "win32":
+    import ctypes
+    from ctypes import wintypes
+
+    INTERRUPT = signal.SIGBREAK
+
+    _EVENT_MODIFY_STATE, _INFINITE = 2, 0xFFFFFFFF
+    _GONE = (5, 87)  # ERROR_ACCESS_DENIED while it is being removed, then ERROR_INVALID_PARAMETER
+    _kernel = ctypes.WinDLL("kernel32", use_last_error=True)
+    _kernel.CreateEventW.restype = _kernel.OpenEventW.restype = wintypes.HANDLE
+    _kernel.SetEvent.argtypes = _kernel.CloseHandle.argtypes = (wintypes.HANDLE,)
+    _kernel.WaitForSingleObject.argtypes = (wintypes.HANDLE, wintypes.DWORD)
+
+    def _event_name(pid: int, number: int) -> str:
+        return f"vgd-signal-{pid:d}-{number:d}"
+
+    @cache
+    def _listen(number: int) -> None:
+        event = _kernel.CreateEventW(None, False, False, _event_name(os.getpid(), number))
+        if not event:
+            raise ctypes.WinError(ctypes.get_last_error())
+
+        def relay() -> None:
+            while _kernel.WaitForSingleObject(event, _INFINITE) == 0:
+                signal_main_thread(number)
+
+        threading.Thread(target=relay, name="vgd-signal", daemon=True).start()
+
+    def _send(pid: int, number: int) -> None:
+        if event := _kernel.OpenEventW(_EVENT_MODIFY_STATE, False, _event_name(pid, number)):
+            _kernel.SetEvent(event)
+            _kernel.CloseHandle(event)
+            return
+        try:
+            os.kill(pid, number)
+        except OSError as error:
+            if error.winerror not in _GONE:
+                raise
+
+else:
+    INTERRUPT = signal.SIGUSR1
+    """Raises `KeyboardInterrupt` in node code. SIGINT would also come from Ctrl+C in a terminal."""
+
+    def _send(pid: int, number: int) -> None:
+        with suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+
+def send_signal(pid: int, number: int) -> None:
+    """Send a signal to a process unless it is gone. A process without a handler for it ends."""
+    _send(pid, number)
+
+
+def handle_signal(number: int, handler: Callable[[int, FrameType | None], Any]) -> None:
+    """Like `signal.signal`, for a signal that another process may send with `send_signal`."""
+    signal.signal(number, handler)
+    if sys.platform == "win32":
+        _listen(number)
+
+
+def signal_main_thread(number: int) -> None:
+    """Run a signal's handler in the main thread; on Windows, after its current system call."""
+    if sys.platform == "win32":
+        _thread.interrupt_main(signal.Signals(number))
+    else:
+        signal.pthread_kill(threading.main_thread().ident or 0, number)
+
+
+def on_stop_request(stop: Callable[[], None]) -> None:
+    """Call a function on the loop at Ctrl+C and SIGTERM. The main thread must run the loop."""
+    import asyncio  # sandboxed processes need this module, but no event loop
+
+    loop = asyncio.get_running_loop()
+
+    def request_stop(*_: object) -> None:
+        if loop.is_closed():
+            raise KeyboardInterrupt
+        loop.call_soon_threadsafe(stop)
+
+    def wake() -> None:  # a selector loop on Windows sleeps through signals
+        loop.call_later(0.5, wake)
+
+    for number in (signal.SIGINT, signal.SIGTERM):
+        try:
+            loop.add_signal_handler(number, stop)
+        except NotImplementedError:
+            handle_signal(number, request_stop)
+            wake()
+
+
+__all__ = (
+    "INTERRUPT", "KILL", "handle_signal", "on_stop_request", "send_signal", "signal_main_thread",
+)  # fmt: skip
