@@ -1,7 +1,10 @@
 """What every run of tests does before it imports anything."""
 
+import atexit
 import gc
 import os
+import shutil
+import tempfile
 from collections.abc import Iterator
 from functools import cache
 
@@ -18,6 +21,10 @@ pytest_plugins = ["skips"]
 
 # no process of a test announces itself on a real network, or takes a port that another may want
 os.environ.update(VGD_MDNS="false", VGD_MESH_PORT="0")
+
+# a client takes the only server that runs, which must not be another test process's or the user's
+os.environ["JUPYTER_RUNTIME_DIR"] = tempfile.mkdtemp(prefix="vgd-runtime-")
+atexit.register(shutil.rmtree, os.environ["JUPYTER_RUNTIME_DIR"], ignore_errors=True)
 
 # else each of hundreds of processes starts threads for NumPy, which spin for a while
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")

@@ -81,6 +81,31 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make test-long
 
+  platforms:
+    name: Main job on ${{ matrix.os }}
+    needs: package
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - uses: actions/download-artifact@v5
+        with:
+          name: package
+          path: dist
+      - run: python -m pip install dist/*.whl
+      - run: mkdir work && cd work && python ../tests/install/main_job.py
+
   package:
     name: Wheel, sdist and chart
     runs-on: ubuntu-latest

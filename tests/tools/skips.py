@@ -8,6 +8,7 @@ EXPECTED = (
     "this machine has no Landlock or no seccomp",
     "needs network namespaces",
     "the kubelet rig needs",
+    "needs Wine on x86-64",
     "buildah needs a mount namespace",
 )
 """What depends on the kernel of the CI host. Everything else is installed by ``make test``."""

@@ -1,0 +1,90 @@
+"""`main_job.py` on other systems and with older libraries."""
+
+import os
+import platform
+import re
+import shutil
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+
+import pytest
+from environments import ROOT, UV, call, install, make_environment
+from ports import free_port
+
+HERE = Path(__file__).parent
+
+pytestmark = [pytest.mark.install, pytest.mark.timeout(1500)]
+
+
+def run_main_job(python, folder, *arguments, **variables):
+    (work := folder / "my flows").mkdir()
+    variables |= {"MAIN_JOB_PORT": str(free_port()), "VGD_STATE_DIR": str(folder / "state")}
+    done = subprocess.run(
+        [*python, HERE / "main_job.py", *arguments],
+        cwd=work, env=os.environ | variables, input="", capture_output=True, errors="replace",
+    )  # fmt: skip
+    passed = re.findall(r"^passed: (\w+)", done.stdout, re.M)
+    assert passed == ["run", "deploy", "schedule", "serve"], done.stdout + done.stderr
+    assert done.returncode == 0, done.stderr
+
+
+def test_the_main_job_runs_under_the_restrictions_of_windows(tmp_path):
+    run_main_job([sys.executable], tmp_path, PYTHONPATH=str(HERE / "as_on_windows"))
+
+
+@pytest.mark.long("install/test_packaging.py")
+def test_the_main_job_runs_with_the_lowest_versions(wheel, tmp_path):
+    programs = make_environment(tmp_path / "lowest")
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+    install(programs, "--resolution", "lowest-direct", wheel, *project["dependencies"])
+    run_main_job([programs / "python"], tmp_path)
+
+
+@pytest.mark.long("install/test_packaging.py")
+def test_a_release_installs_without_nodejs(checkout, wheel, tmp_path):
+    call(sys.executable, "-m", "hatchling", "build", "-t", "sdist", "-d", tmp_path, cwd=checkout)
+    for release in (wheel, *tmp_path.glob("*.tar.gz")):
+        programs = make_environment(tmp_path / release.suffix[1:])
+        options = ("--no-deps", "--python", programs / "python")
+        call(UV, "pip", "install", *options, release, cwd=tmp_path, PATH=str(programs))
+    for environment in ("whl", "gz"):
+        for built in ("widget.js", "yaml.js", "remoteEntry*.js"):
+            assert list((tmp_path / environment).rglob(built))
+
+
+@pytest.mark.long("install/test_packaging.py")
+@pytest.mark.skipif(
+    not (shutil.which("wine") and platform.machine() == "x86_64"), reason="needs Wine on x86-64"
+)
+def test_the_main_job_runs_on_the_python_of_windows(wheel, constraints, tmp_path):
+    # Before 3.13, Dask waits for the coarse clock of Windows to stand still, which Wine's does not.
+    home, version = tmp_path / "python", "3.13"
+    call(
+        "micromamba", "create", "-yq", "-p", home, "--platform", "win-64",
+        "--override-channels", "-c", "conda-forge", f"python={version}", cwd=tmp_path,
+    )  # fmt: skip
+    call(
+        UV, "pip", "install", "--python-platform", "windows", "--python-version", version,
+        "--target", home / "Lib/site-packages", "-c", constraints, wheel, cwd=tmp_path,
+    )  # fmt: skip
+    shutil.rmtree(home / "lib", ignore_errors=True)  # Wine could take it for Lib
+    # Wine 8 lacks this library, from which extensions in Rust take random numbers.
+    (home / "random.def").write_text("EXPORTS\nProcessPrng = advapi32.SystemFunction036\n")
+    call("ld", "-mi386pep", "--dll", "-e0", "-o", "bcryptprimitives.dll", "random.def", cwd=home)
+    # Nor does it have PssCaptureSnapshot, with which Python finds its parent, or all of WMI.
+    patch = "import os, psutil; os.getppid = lambda: psutil.Process().ppid()\n"
+    (home / "DLLs/_wmi.pyd").unlink()
+    (home / "Lib/site-packages/sitecustomize.py").write_text(patch)
+    wine = {
+        "WINEPREFIX": str(tmp_path / "wine"),
+        "WINEDEBUG": "-all",
+        "WINEPATH": f"Z:{home}/Library/bin",
+        "WINEDLLOVERRIDES": "mscoree,mshtml,winedbg.exe=;ucrtbase=n,b",
+    }
+    call("wine", "winecfg", "-v", "win10", cwd=home, **wine)
+    try:
+        run_main_job(["wine", home / "python.exe"], tmp_path, "--no-javascript", **wine)
+    finally:
+        call("wineserver", "-k", cwd=home, check=False, **wine)
