@@ -38,6 +38,21 @@ async def test_messages_come_in_order_and_are_settled_when_they_are_handled(exch
     assert not wire.when_settled(lambda: None)
 
 
+async def test_a_restarted_receiver_skips_nothing_for_a_message_in_transit(exchanges, sink):
+    a, b = exchanges(), exchanges()
+    old, new = sink(at_once=False), sink()
+    first = b.receive("w", old)
+    wire = a.connect("w", [exchanges.peer(b)])
+    wire.send({"payload": 1})
+    await until(lambda: old.got)
+    wire.send({"payload": 2})
+    wire.lanes[0].flush()
+    first.close()
+    b.receive("w", new)
+    await until(lambda: not wire.lanes[0].outlet.count)
+    assert new.got == [1, 2]
+
+
 async def test_the_values_of_node_red_survive(exchanges, sink):
     a, b = exchanges(), exchanges()
     taken = sink()

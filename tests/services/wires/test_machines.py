@@ -3,11 +3,12 @@
 from collections import deque
 from dataclasses import dataclass, field
 
+import msgspec
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.services.wires.frames import Data, Open
+from vgd_kernel.services.wires.frames import Data, Open, read_by_receiver, write
 from vgd_kernel.services.wires.inlet import Ended, Handled, Inlet, Reply, Said, Take
 from vgd_kernel.services.wires.outlet import Outlet
 from vgd_kernel.services.wires.outlet_events import (
@@ -76,7 +77,8 @@ class World:
             case Begin(attempt):
                 self.there.append((Open(1, "wire", "0", 1, str(self.sender), attempt), []))
             case Send(batch):
-                self.there.append((Data(1, batch.first, batch.count), list(batch.parcels)))
+                frame = Data(1, batch.first, batch.count, self.outlet.settled)
+                self.there.append((frame, list(batch.parcels)))
             case Sync():
                 assert not self.disk_work
                 self.disk_work.append(effect)
@@ -129,6 +131,10 @@ class World:
             if self.poison & set(numbers):
                 self.die()
                 return
+
+    def lose_frame(self, _=0):
+        if self.there:
+            self.there.popleft()
 
     def reply(self, _=0):
         if self.back:
@@ -197,7 +203,7 @@ class World:
 
 
 STEPS = ("connect", "disconnect", "deliver", "reply", "handle", "die", "leave", "write", "give")
-STEPS += ("restart", "write")
+STEPS += ("restart", "write", "lose_frame")
 WEIGHTS = ("give", "give", "deliver", "deliver", "deliver", "reply", "reply", "handle", "handle")
 steps = st.lists(
     st.tuples(st.sampled_from(STEPS + WEIGHTS), st.integers(1, 9)), min_size=5, max_size=150
@@ -235,6 +241,32 @@ def test_a_message_that_kills_its_receiver_is_found_and_set_aside_alone(count, c
     assert f"crashed {tries} times" in world.lost[0].reason
     assert world.handled == set(range(1, count + 1)) - {culprit}
     assert len(world.lives) == tries + 1
+
+
+def test_a_lost_batch_is_sent_again_without_a_new_connection():
+    world = World()
+    world.settle()
+    for _ in range(4):
+        world.give(1)
+    world.deliver()
+    world.lose_frame()
+    while world.there or world.back:
+        world.deliver()
+        world.reply()
+    assert world.receiver.got == [1, 2, 3, 4]
+
+
+def test_data_frames_of_release_0_2_and_of_today_are_read_by_both():
+    class OldData(msgspec.Struct, array_like=True, tag=2):
+        stream: int
+        first: int
+        count: int
+
+    assert msgspec.msgpack.decode(write(Data(1, 5, 2, 4)), type=OldData) == OldData(1, 5, 2)
+    inlet = Inlet("life")
+    inlet.handle(Said(b"", Open(1, "wire", "0", 1, "old", 1)))
+    frame = read_by_receiver(msgspec.msgpack.encode(OldData(1, 5, 2)))
+    assert inlet.handle(Said(b"", frame)) == [Take("0", "old", 0, 6)]
 
 
 def test_after_a_death_a_thousand_suspects_need_no_thousand_round_trips():

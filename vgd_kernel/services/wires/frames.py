@@ -45,10 +45,14 @@ class Open(Frame, frozen=True, tag=1):
 
 
 class Data(Frame, frozen=True, tag=2):
-    """Messages ``first`` to ``first + count - 1``; their parcels follow."""
+    """Messages ``first`` to ``first + count - 1``; their parcels follow.
+
+    ``settled`` is the last message that the sender has forgotten; release 0.2.0 leaves it out.
+    """
 
     first: int
     count: int
+    settled: int | None = None
 
 
 class Heard(Frame, frozen=True, tag=3):

@@ -7,7 +7,8 @@ one. Every lane has an order and numbers of its own. What is known of a lane:
   replaced and does not know it yet.
 * ``taken``: the highest number that was handed to the flow. What comes again is dropped, so within
   one life of the receiver nothing is handed on twice. (A life that ended took its memory with it:
-  what it had not acknowledged comes to the next one.)
+  what it had not acknowledged comes to the next one.) A batch that would leave a gap, such as one
+  sent to the previous life, is dropped, and the sender is told where to continue.
 * what is being handled: batches end in any order, but only an unbroken row from the oldest on is
   acknowledged.
 * answers to HTTP requests that the sender has not confirmed; they are sent again with a new
@@ -110,7 +111,9 @@ class _Lane:
     sender: str
     route: bytes
     stream: int
+    attempt: int = 0
     taken: int = 0
+    welcomed: int | None = None  # what `taken` was when the sender was last told of a gap
     acknowledged: int = 0
     handling: deque[int] = field(default_factory=deque)
     handled: set[int] = field(default_factory=set)
@@ -176,17 +179,25 @@ class Inlet:
             lane = _Lane(frame.lane, frame.epoch, frame.sender, route, frame.stream)
             self._lanes[frame.lane] = lane
         lane.epoch, lane.route, lane.stream = frame.epoch, route, frame.stream
+        lane.attempt, lane.welcomed = frame.attempt, None
         self._routes[route, frame.stream] = lane
         return [
-            Reply(route, Welcome(frame.stream, self._life, lane.taken, frame.attempt, self._arrow)),
+            self._welcome(lane),
             Reply(route, Ack(frame.stream, lane.acknowledged)),
             *(self._again(lane, answer, body) for answer, body in lane.answers),
         ]
+
+    def _welcome(self, lane: _Lane) -> Reply:
+        frame = Welcome(lane.stream, self._life, lane.taken, lane.attempt, self._arrow)
+        return Reply(lane.route, frame)
 
     def _take(self, lane: _Lane, frame: Data) -> list[Effect]:
         last = frame.first + frame.count - 1
         if last <= lane.taken:
             return []
+        if frame.settled is not None and frame.first > max(lane.taken, frame.settled) + 1:
+            is_told, lane.welcomed = lane.welcomed == lane.taken, lane.taken
+            return [] if is_told else [self._welcome(lane)]
         skip = max(0, lane.taken + 1 - frame.first)
         lane.taken = last
         lane.handling.append(last)

@@ -194,7 +194,7 @@ class Lane:
                     parcels: Sequence[Parcel] = batch.parcels
                     if batch.first <= self._last_with_arrow and not self.arrow:
                         parcels = [self._plain(parcel) for parcel in parcels]
-                    frame = Data(self.number, batch.first, batch.count)
+                    frame = Data(self.number, batch.first, batch.count, self.outlet.settled)
                     self._say(frame, join(parcels), *values_apart(parcels))
                 case Settled(upto):
                     while self._waiters and self._waiters[0][0] <= upto:
