@@ -41,8 +41,9 @@ class Reader:
         self._commands = commands_by_heading()
         self.unread = set(self._commands)
         programs = [Path(sys.executable).parent, ROOT / "node_modules/.bin", os.environ["PATH"]]
+        folders = ("XDG_", "JUPYTER_RUNTIME_DIR")
         self._variables = {
-            **{name: value for name, value in os.environ.items() if not name.startswith("XDG_")},
+            **{name: value for name, value in os.environ.items() if not name.startswith(folders)},
             "HOME": str(home),
             "PATH": os.pathsep.join(map(str, programs)),
         }

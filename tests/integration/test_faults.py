@@ -4,7 +4,7 @@ import re
 
 import pytest
 from faults.faults import FAULTS, play
-from faults.trial import Trial
+from faults.trial import NAME, Trial
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 
@@ -22,4 +22,4 @@ async def test_whatever_dies_no_message_is_lost_and_order_holds(tmp_path, faults
     (tmp_path / "paced").touch()
     async with trial.running():
         await play(trial, seed, faults)
-        assert await trial.complaints() == []
+        assert await trial.complaints() == [], trial.service.journal(NAME).read("log")

@@ -114,7 +114,9 @@ async def _poison(trial: Trial, rng: Random) -> float:
 
 async def _set_clock(trial: Trial, rng: Random) -> float:
     wish = trial.folder / f"clock-{rng.choice(STATIONS)}"
-    wish.write_text(str(rng.choice((-3600, 3600))), "utf-8")
+    draft = wish.with_suffix(".draft")  # a station that reads an empty file fails its message
+    draft.write_text(str(rng.choice((-3600, 3600))), "utf-8")
+    draft.rename(wish)
     await until(lambda: not wish.exists())
     return await trial.goes_on()
 
