@@ -47,9 +47,8 @@ def spawn(command: Command, **options: Any) -> subprocess.Popen[Any]:
     if sys.platform == "win32":
         if options["start_new_session"]:
             options.setdefault("creationflags", subprocess.CREATE_NEW_PROCESS_GROUP)
-        if not isinstance(command, str) and command[0] == sys.executable:
-            given = os.environ if options.get("env") is None else options["env"]
-            options["env"] = {"PYTHONIOENCODING": "utf-8", **given}  # logs are read as UTF-8
+        if command[0] == sys.executable and options.get("env") is not None:
+            options["env"] = {"PYTHONIOENCODING": "utf-8", **options["env"]}  # as logs are read
             # A virtual environment's python.exe starts the interpreter as its child, with another
             # id. This bypasses it as multiprocessing does (bpo-35797).
             if (base := getattr(sys, "_base_executable", sys.executable)) != sys.executable:

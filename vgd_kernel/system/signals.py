@@ -23,6 +23,7 @@ KILL = 9
 if sys.platform == "win32":
     import ctypes
     from ctypes import wintypes
+    from pathlib import Path
 
     INTERRUPT = signal.SIGBREAK
 
@@ -48,7 +49,20 @@ if sys.platform == "win32":
 
         threading.Thread(target=relay, name="vgd-signal", daemon=True).start()
 
+    def _behind_launcher(pid: int) -> int:
+        """The programs of a virtual environment only start the interpreter, as their child."""
+        import psutil  # type: ignore[import-untyped]  # it has no types
+
+        with suppress(psutil.Error):
+            process = psutil.Process(pid)
+            if (Path(process.exe()).parent.parent / "pyvenv.cfg").exists():
+                for child in process.children():
+                    if child.name().lower().startswith("python"):
+                        return _behind_launcher(child.pid)
+        return pid
+
     def _send(pid: int, number: int) -> None:
+        pid = _behind_launcher(pid)
         if event := _kernel.OpenEventW(_EVENT_MODIFY_STATE, False, _event_name(pid, number)):
             _kernel.SetEvent(event)
             _kernel.CloseHandle(event)
