@@ -238,7 +238,7 @@ class DeploymentCalls(BaseClient):
             runs = found["state"] == "running"
             if runs and not is_extended:
                 deadline, is_extended = max(deadline, time.monotonic() + SOURCES_S), True
-            if timeout_s > 0 and BUILDING in shown(found)["reason"]:
+            if timeout_s > 0 and BUILDING in shown(found).get("reason", ""):
                 deadline = max(deadline, time.monotonic() + SOURCES_S)
                 note(shown(found)["reason"])
             left_s = deadline - time.monotonic()
