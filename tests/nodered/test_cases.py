@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import sys
 from pathlib import Path
 from time import monotonic
 
 import pytest
+from fallbacks import use_posted_v8, use_reference_jsonata
 
 from vgd_kernel.testing.nodered import load_cases, steady
 from vgd_kernel.testing.nodered.__main__ import Verdict, main, run_cases
@@ -36,25 +38,31 @@ def test_the_engine_sends_what_node_red_sent(name: str, verdicts: dict[str, Verd
     assert verdict.outcome == "passed", verdict.why
 
 
-DIFFERENT_ON_THE_FALLBACK = {
-    "fn-real-a", "function-answers-by-end", "function-answers-by-redirect",
-    "function-answers-by-send", "function-answers-twice", "function-buffer-whole",
-    "function-globals-apart", "function-kinds-across-nodes", "function-kinds-in-one",
-    "function-node-breadth", "function-odd-values-in-messages", "function-reads-the-request",
-    "function-red-util-evaluate", "function-red-util-jsonata-prepared", "function-red-util-whole",
-    "function-sets-headers-of-the-answer", "yaml-binary",
-}  # fmt: skip
-"""Known gaps, which notebooks/reference/platforms.md counts."""
-
-
-@pytest.mark.long("services/javascript/test_mini_racer.py")
-def test_function_nodes_have_only_the_known_gaps_without_direct_calls_into_v8(monkeypatch) -> None:
-    monkeypatch.setattr("vgd_kernel.services.javascript.mini_racer.native", lambda: None)
+def differences(pattern: str, *, at_least: int) -> dict[str, str]:
+    """Play the cases whose name or flow matches."""
     cases = [case for folder in FOLDERS for case in load_cases(folder)]
-    cases = [case for case in cases if "'type': 'function'" in str(case["flow"])]
+    cases = [case for case in cases if re.search(pattern, f"{case['name']} {case['flow']}")]
+    assert len(cases) >= at_least
     found = run_cases(cases, built_only=False, raw=None, together=32)
-    assert len(found) > 200
-    assert {item.name for item in found if item.outcome != "passed"} == DIFFERENT_ON_THE_FALLBACK
+    return {item.name: item.why for item in found if item.outcome != "passed"}
+
+
+def test_functions_ask_their_host_and_are_kept_apart_on_the_portable_interface(monkeypatch) -> None:
+    use_posted_v8(monkeypatch)
+    topics = "answers|buffer-whole|globals|kinds|node-breadth|odd-values|reads|red-util|sets|this"
+    assert differences(f"^(fn-real-a|yaml-binary|function-({topics}))", at_least=20) == {}
+
+
+def test_jsonata_gives_the_same_results_without_its_native_library(monkeypatch) -> None:
+    use_reference_jsonata(monkeypatch)
+    assert differences(r"^\S*(jsonata|moment-more|join-reduce)", at_least=40) == {}
+
+
+@pytest.mark.long
+def test_all_functions_and_expressions_give_the_same_results_on_the_fallbacks(monkeypatch) -> None:
+    use_posted_v8(monkeypatch)
+    use_reference_jsonata(monkeypatch)
+    assert differences("'type': 'function'|jsonata|'reduceExp': '[^']", at_least=600) == {}
 
 
 def test_the_command_prints_a_line_per_case_and_the_sum(

@@ -14,6 +14,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.hooks import HOOKS, Hook
+from vgd_kernel.model.signatures import read_signature
 
 Then = Callable[[], None]
 Failed = Callable[[str | BaseException], None]
@@ -156,7 +157,7 @@ class Hooks:
 
 def _takes_done(hook: Hook) -> bool:
     try:
-        parameters = inspect.signature(hook).parameters.values()
+        parameters = read_signature(hook).parameters.values()
     except (TypeError, ValueError):
         return False
     positional = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)

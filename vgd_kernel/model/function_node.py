@@ -43,6 +43,7 @@ from vgd_kernel.model.node import Node, NodeSpec, Receive, hidden_field
 from vgd_kernel.model.python_results import emit_result
 from vgd_kernel.model.run_in import RunIn, run_in_field
 from vgd_kernel.model.services import HeavyWork
+from vgd_kernel.model.signatures import annotations_of, read_signature
 
 MESSAGE, CONTEXT = "msg", "ctx"
 """Names of parameters that get the message and the node's context."""
@@ -101,7 +102,7 @@ class FunctionNode(Node):
 
         After a *tool* node, these become tool parameters, like the first parameter.
         """
-        _, *others = inspect.signature(type(self).function).parameters.values()
+        _, *others = read_signature(type(self).function).parameters.values()
         declared = type(self).model_fields
         return tuple(
             item.name
@@ -254,13 +255,13 @@ def function_node(
 
 
 def _make(function: Callable[..., Any], spec: NodeSpec) -> Made:
-    parameters = list(inspect.signature(function).parameters.values())
+    parameters = list(read_signature(function).parameters.values())
     plain = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
     if not parameters or any(
         parameter.kind not in plain for parameter in parameters[1:]
     ):  # the first may be positional only
         raise TypeError(
-            f"{function.__name__}{inspect.signature(function)} cannot be used as a node. Its "
+            f"{function.__name__}{read_signature(function)} cannot be used as a node. Its "
             "first parameter must take the message or its payload, and the others must be named "
             "parameters."
         )
@@ -294,7 +295,7 @@ def _make(function: Callable[..., Any], spec: NodeSpec) -> Made:
 def _annotations(function: Callable[..., Any]) -> dict[str, Any]:
     """Return the annotations, without those by names that only type checkers import."""
     found: dict[str, Any] = {}
-    for name, written in function.__annotations__.items():
+    for name, written in annotations_of(function).items():
         one = SimpleNamespace(__annotations__={name: written})
         with suppress(NameError):
             found |= typing.get_type_hints(one, globalns=function.__globals__)

@@ -3,7 +3,8 @@
 The forms are Node-RED's: a Buffer is ``{"type": "Buffer", "data": [...]}``, a date its ISO
 text, undefined is absent. NaN and infinities are null, as `JSON.stringify` writes them, or on
 request ``{"$vgd": "number", "text": "NaN"}`` (`Numbers`), which lets the canvas tell NaN from null.
-A pandas DataFrame is
+A Decimal is a number, or a string if a float would change its digits. A UUID or a path is a string,
+and a timedelta is in seconds. A pandas DataFrame is
 ``{"type": "DataFrame", "columns": [...], "data": [[...], ...], "rows": N}``, cut to the
 first `MAX_ROWS` rows; an open request is ``{"type": "request"}``. Secrets are left out (`secrecy`).
 """
@@ -13,7 +14,10 @@ from __future__ import annotations
 import datetime
 import json
 import math
+from decimal import Decimal
+from pathlib import Path
 from typing import Any, Literal
+from uuid import UUID
 
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import UNDEFINED
@@ -150,6 +154,17 @@ def _convert_other(
         return text.replace("+00:00", "Z") if value.tzinfo else text
     if isinstance(value, (datetime.date, datetime.time)):
         return value.isoformat()
+    if isinstance(value, Decimal):
+        number = math.nan if value.is_nan() else float(value)
+        if value.is_finite() and Decimal(repr(number)) != value:
+            return str(value)
+        if value.as_tuple().exponent == 0:
+            return int(value)
+        return _convert(number, path, around, strict=strict, numbers=numbers)
+    if isinstance(value, (UUID, Path)):
+        return redact(str(value))
+    if type(value) is datetime.timedelta:
+        return value.total_seconds()
     if isinstance(value, (set, frozenset)):
         return [_convert(item, path, around, strict=strict, numbers=numbers) for item in value]
     if hasattr(value, "to_dict") and hasattr(value, "columns"):

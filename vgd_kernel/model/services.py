@@ -145,7 +145,7 @@ class JavaScript(Protocol):
         """Answer what scripts ask in the middle of a call.
 
         They ask by ``__host.ask(text)``, which gives the answer; and ``__host.clock()`` gives
-        milliseconds. Neither is there where scripts cannot ask.
+        milliseconds.
 
         Args:
             answer: Gives a text (UTF-8) for a text; must not raise.

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.signatures import read_signature
 
 CALL = "_call"
 """Property in which a *tool* node brings the arguments for a plain function."""
@@ -20,7 +21,7 @@ def takes_arguments(function: Callable[..., Any]) -> bool:
     >>> takes_arguments(lambda city: 1), takes_arguments(lambda msg, limit=3: 1)
     (True, False)
     """
-    parameters = list(inspect.signature(function).parameters.values())
+    parameters = list(read_signature(function).parameters.values())
     if not parameters:
         return True
     first, *others = parameters

@@ -12,7 +12,10 @@ import datetime
 import io
 import math
 from collections.abc import Callable, Mapping
+from decimal import Decimal
+from pathlib import Path
 from typing import Any
+from uuid import UUID
 from zoneinfo import ZoneInfo
 
 from vgd_kernel.model.message import UNDEFINED
@@ -28,6 +31,7 @@ MOST_CELLS = 10_000
 columns. A debug node is for looking; data goes through other nodes."""
 
 _CONTAINERS: dict[str, Callable[[Any], Any]] = {"tuple": tuple, "set": set, "frozenset": frozenset}
+_FROM_TEXT: dict[str, type[Any]] = {"Decimal": Decimal, "UUID": UUID, "Path": Path}
 
 OnCut = Callable[[int, int], None]
 """Hears of a table of which only the first rows came: how many, and of how many."""
@@ -93,6 +97,11 @@ def _write_other(value: Any) -> Any:
         kind = "Timestamp" if home == "pandas" else type(value).__name__
         zone = getattr(getattr(value, "tzinfo", None), "key", "")
         return {MARK: kind, "text": value.isoformat(), "zone": zone}
+    if type(value) is datetime.timedelta:
+        return {MARK: "timedelta", "parts": [value.days, value.seconds, value.microseconds]}
+    for name, scalar in _FROM_TEXT.items():
+        if isinstance(value, scalar):
+            return {MARK: name, "text": redact(str(value))}
     if home == "pandas" and hasattr(value, "head"):
         columns = value.shape[1] if len(value.shape) > 1 else 1
         head = value.head(max(MAX_ROWS, MOST_CELLS // max(1, columns)))
@@ -130,7 +139,11 @@ def read(data: Any, on_cut: OnCut = lambda rows, of: None) -> Any:
         return {key: read(item, on_cut) for key, item in data.items()}
     if kind in _CONTAINERS:
         return _CONTAINERS[kind](read(data["items"], on_cut))
+    if kind in _FROM_TEXT:
+        return _FROM_TEXT[kind](data["text"])
     match kind:
+        case "timedelta":
+            return datetime.timedelta(*data["parts"])
         case "dict":
             return {read(key, on_cut): read(item, on_cut) for key, item in data["items"]}
         case "float":

@@ -112,7 +112,7 @@ def _write_scalar(value: Any, path: str) -> Any:
     if isinstance(value, Path):
         return {MARK: "Path", "text": _without_secret(value.as_posix(), path)}
     if kind is datetime.timedelta:
-        return {MARK: "timedelta", "parts": [value.days, value.seconds, value.microseconds]}
+        return exact.write(value)
     if kind in (bytes, bytearray, memoryview):
         _without_secret(bytes(value).decode("utf-8", "replace"), path)
         data = exact.write(bytes(value))
@@ -237,16 +237,12 @@ def read(data: Any) -> Any:
     if kind in _FROM_TEXT:
         return _FROM_TEXT[kind](data["text"])
     match kind:
-        case "float" | "bytes" | "date" | "time" | "datetime" | "array":
+        case "float" | "bytes" | "date" | "time" | "datetime" | "timedelta" | "Path" | "array":
             return exact.read(data)
         case "undefined":
             return UNDEFINED
         case "defaultdict":
             return collections.defaultdict(_FACTORIES[data["factory"]], read(data["items"]))
-        case "Path":
-            return Path(data["text"])
-        case "timedelta":
-            return datetime.timedelta(*data["parts"])
         case "bytearray":
             return bytearray(base64.b64decode(data["bytes"]["data"]))
         case "objects":

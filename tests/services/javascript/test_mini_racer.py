@@ -1,7 +1,8 @@
 from __future__ import annotations
 
+import subprocess
+import sys
 import threading
-import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -14,7 +15,6 @@ from vgd_kernel.model.services import JavaScript, JavaScriptFactory
 from vgd_kernel.services.javascript import MiniRacerFactory, mini_racer
 from vgd_kernel.services.javascript.direct import DirectV8
 from vgd_kernel.services.javascript.native import native
-from vgd_kernel.services.javascript.posted import PostedV8
 
 WAYS = ("direct", "posted")
 
@@ -105,27 +105,28 @@ def test_an_entry_that_does_not_return_is_ended(isolate: JavaScript, code: str) 
     assert isolate.enter(b"y") == b"good"
 
 
+def cancel_in_a_promise(isolate: JavaScript, code: str) -> None:
+    isolate.answer(lambda asked: isolate._v8().cancel() or asked)
+    isolate.evaluate(f"(async () => {{ await 0; __host.ask(''); {code} }})()", timeout_s=90)
+
+
+def test_a_loop_that_awaits_is_ended(isolate: JavaScript, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("vgd_kernel.services.javascript.posted._GRACE_POLLS", 1200)
+    with pytest.raises(NodeTimeoutError, match="longer than"):
+        cancel_in_a_promise(isolate, "while (true) await 0;")
+    assert isolate.evaluate("1 + 1") == 2
+
+
 def test_a_loop_in_a_promise_gives_up_the_isolate_and_the_next_is_good(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     choose("posted", monkeypatch)
-    cancel = PostedV8.cancel
-
-    def cancel_in_the_loop(v8: PostedV8) -> None:
-        """Wait until the loop burns time: a task that has not begun can still be cancelled."""
-        until_s = time.process_time() + 0.1
-        while time.process_time() < until_s:
-            time.sleep(0.01)
-        cancel(v8)
-
-    monkeypatch.setattr(PostedV8, "cancel", cancel_in_the_loop)
-    monkeypatch.setattr("vgd_kernel.services.javascript.posted._GRACE_S", 0.05)
+    monkeypatch.setattr("vgd_kernel.services.javascript.posted._GRACE_POLLS", 2)
     factory = MiniRacerFactory()
     isolate = factory.isolate("key")
-    isolate.evaluate("__host.enter = () => { Promise.resolve().then(() => { while (true) {} }); }")
-    with pytest.raises(NodeTimeoutError, match=r"longer than 0\.1 s"):
-        isolate.enter(b"", timeout_s=0.1, settle=True)
-    with pytest.raises(PlatformError, match="closed"):
+    with pytest.raises(NodeTimeoutError):
+        cancel_in_a_promise(isolate, "while (true) {}")
+    with pytest.raises(PlatformError, match="restart the flow"):
         isolate.evaluate("1")
     isolate.close()
     again = factory.isolate("key")
@@ -210,13 +211,14 @@ def test_many_calls_leave_nothing_behind(isolate: JavaScript) -> None:
     assert all(len(isolate.enter(text)) == 2_000_000 for _ in range(300))  # 900 MB altogether
 
 
-def test_scripts_ask_in_the_middle_of_a_call(monkeypatch: pytest.MonkeyPatch) -> None:
-    choose("direct", monkeypatch)
-    isolate = MiniRacerFactory().isolate("key")
-    isolate.answer(lambda asked: asked + "!é".encode())
-    assert isolate.evaluate("__host.ask('ä') + __host.ask('b')") == "ä!éb!é"
+@pytest.mark.parametrize("repeats", [0, 1, 2048, 100_000])
+def test_scripts_ask_in_the_middle_of_a_call(isolate: JavaScript, repeats: int) -> None:
+    threads = set()
+    isolate.answer(lambda asked: threads.add(threading.get_ident()) or asked * 2)
+    source = f"__host.ask('ä😀x'.repeat({repeats})) + __host.ask('b' + '😀'.repeat(5000))"
+    assert isolate.evaluate(source) == "ä😀x" * repeats * 2 + ("b" + "😀" * 5000) * 2
+    assert threads == {threading.get_ident()}
     assert isolate.evaluate("const t = __host.clock(); __host.clock() >= t && t > 0") is True
-    isolate.close()
 
 
 def test_a_realm_has_globals_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -235,9 +237,22 @@ def test_a_realm_has_globals_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None
     isolate.close()
 
 
-def test_where_scripts_cannot_ask_they_find_nothing_to_ask(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_interrupt_ends_the_call_and_not_the_isolate(monkeypatch: pytest.MonkeyPatch) -> None:
+    def interrupt(asked: bytes) -> bytes:
+        raise KeyboardInterrupt
+
     choose("posted", monkeypatch)
-    isolate = MiniRacerFactory().isolate("key")
-    isolate.answer(lambda asked: asked)
-    assert isolate.evaluate("[__host.ask, __host.clock, __host.realm].every(x => !x)") is True
-    isolate.close()
+    with closing(MiniRacerFactory().isolate("key")) as isolate:
+        isolate.answer(interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            isolate.evaluate("for (;;) __host.ask('')")
+        assert isolate.evaluate("1 + 1") == 2
+
+
+def test_recursion_is_an_error_on_the_small_thread_stacks_of_macos() -> None:
+    code = (
+        "from vgd_kernel.services.javascript.posted import PostedV8; v8 = PostedV8(2**26);"
+        "print(v8.evaluate(b'(function f() { __host.clock(); f(); })()', 60)); v8.close()"
+    )
+    command = ["sh", "-c", 'ulimit -s 512; exec "$@"', "sh", sys.executable, "-c", code]
+    assert b"RangeError" in subprocess.check_output(command)

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Mapping
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
-from functools import partial
+from functools import cache, partial
 from pathlib import PurePath
 from typing import Any
 from uuid import UUID
@@ -22,6 +22,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata_contexts import selection, with_selections
 from vgd_kernel.model.js.jsonata_errors import blamed, jsonata_error
 from vgd_kernel.model.js.jsonata_naming import LEGACY, Evaluate, naming
+from vgd_kernel.model.js.jsonata_reference import ReferenceExpression
 from vgd_kernel.model.js.jsonata_rewriting import (
     register_functions,
     register_patterns,
@@ -45,6 +46,8 @@ _WRITES = re.compile(r"&|\$string\b")
 _CIRCULAR = "A context value could not be converted"
 _INSIDE = re.compile("could not be converted|Cannot convert Python object|int too big")
 """What the library says when it meets such a value in the middle of an evaluation."""
+
+_ADVICE = "expected a JSONata expression such as payload.value * 2. Fix the expression."
 
 _MOMENT_MARK = "_isAMomentObject"
 _MOMENT_TEXT = re.compile(r'\{"' + _MOMENT_MARK + r'":(\d+)\}')
@@ -76,7 +79,8 @@ def _register(expression: Any, ctx: Context, stashes: list[Stash]) -> None:
 
     def env(name: str) -> Any:
         found = ctx.env(name)
-        return "" if found is UNDEFINED else found
+        found = "" if found is UNDEFINED else found
+        return stashes[0].hide(found) if stashes else found
 
     expression.register("_flowContext", partial(context_value, "flow"))
     expression.register("_globalContext", partial(context_value, "global"))
@@ -102,14 +106,55 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
         scope: Any = value[1]
         context, key = ctx.context(scope), value[3]
         return lambda msg, bindings=None: context.get(key)
+    compile = _compiled if has_jsonatapy() else _compiled_by_reference
     if ctx is None or "$moment" not in text:
 
         def library(text: str) -> Evaluate:
+            if not has_jsonatapy():
+                return compile(text, ctx, None)
             return with_numerals(text, lambda text: _compiled(text, ctx, None))
 
         return naming(text, library) or library(text)
     moments = Moments(ctx)
-    return moments.around(_compiled(text, ctx, moments))
+    return moments.around(compile(text, ctx, moments))
+
+
+@cache
+def has_jsonatapy() -> bool:
+    """Tell whether the native library is usable; it has no wheels for some platforms."""
+    try:
+        import jsonatapy
+    except ImportError:
+        return False
+    return hasattr(jsonatapy.JsonataExpression, "register_override")
+
+
+def _compiled_by_reference(text: str, ctx: Context | None, moments: Moments | None) -> Evaluate:
+    stashes: list[Stash] = []
+    source = with_selections(text)
+    expression = ReferenceExpression(rewritten(source) if moments else source, TIMEOUT_MS)
+    register_functions(expression)
+    if ctx is not None:
+        _register(expression, ctx, stashes)
+    if moments is not None:
+        moments.register(expression)
+    try:
+        expression.parse()
+    except ExpressionError as error:
+        raise ExpressionError(str(error), advice=_ADVICE) from None
+    legacy = bool(LEGACY.search(text))
+
+    def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
+        stashes[:] = [stash := Stash()]
+        if moments is not None:
+            moments.stash = stash
+        try:
+            result = expression.evaluate({"msg": msg} if legacy else msg, bindings, stash.hide)
+        finally:
+            stashes.clear()
+        return stash.show(result) if stash.values else result
+
+    return evaluate
 
 
 class _NamedFunctions:
@@ -158,8 +203,7 @@ def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evalua
         expression = _prepared(text, ctx, moments, stashes)
         exists = _prepared(f"$exists(({text}\n))", ctx, moments, stashes)
     except ValueError as error:
-        advice = "expected a JSONata expression such as payload.value * 2. Fix the expression."
-        raise ExpressionError(jsonata_error(str(error), text), advice=advice) from None
+        raise ExpressionError(jsonata_error(str(error), text), advice=_ADVICE) from None
     legacy, kept = bool(LEGACY.search(text)), OwnThread((expression, exists))
     writes = _WRITES.search(text) is not None
 

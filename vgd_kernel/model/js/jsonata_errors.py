@@ -77,6 +77,13 @@ class JsonataError(ExpressionError):
         lead = _LEAD.match(said)
         self.reason = (lead[1] or "") if lead else ""
 
+    @classmethod
+    def verbatim(cls, message: str, code: str) -> JsonataError:
+        """Return an error that jsonata.js itself has thrown."""
+        error = cls(f"X0000: {message}", "")  # no rule rewords this code
+        error.reason = code
+        return error
+
     def as_object(self) -> ExpressionError:
         """Return the error of a node that hands the thrown object on as it is."""
         found = ExpressionError("[object Object]")

@@ -23,9 +23,14 @@ def engine_for(service: FindService, protocol: type[Any]) -> Any:
     try:
         return service(protocol)
     except PlatformError:
-        for point in entry_points(group=SERVICES_GROUP, name="builtin"):
-            return point.load()()[protocol]
-        raise
+        return process_engine(protocol)
+
+
+def process_engine(protocol: type[Any]) -> Any:
+    """Return an engine of JavaScript for code that belongs to no run."""
+    for point in entry_points(group=SERVICES_GROUP, name="builtin"):
+        return point.load()()[protocol]
+    raise PlatformError("No JavaScript engine is registered. Reinstall visualgriddev.")
 
 
 def library(ctx: Context, name: Literal["moment", "xml", "yaml"]) -> Callable[..., Any]:
@@ -48,4 +53,4 @@ def library(ctx: Context, name: Literal["moment", "xml", "yaml"]) -> Callable[..
     return call
 
 
-__all__ = ("engine_for", "library")
+__all__ = ("engine_for", "library", "process_engine")

@@ -14,7 +14,9 @@ import math
 import re
 from collections.abc import Mapping
 from decimal import Decimal
+from pathlib import PurePath
 from typing import Any, Literal
+from uuid import UUID
 
 from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ThrownError
@@ -224,7 +226,7 @@ _HALF = re.compile("[\ud800-\udfff]")
 _MARK = "\ufdd0"
 """Stands around numbers that Python writes otherwise; no character, so no text has it."""
 
-_MARKED_NUMBER = re.compile(f'"{_MARK}([-+.e0-9]+){_MARK}"')
+_MARKED_NUMBER = re.compile(f'"{_MARK}([-+.eE0-9]+){_MARK}"')
 
 
 def _plain(value: Any, depth: int) -> Any:
@@ -244,7 +246,7 @@ def _plain(value: Any, depth: int) -> Any:
             for key, item in in_order(value).items()
             if item is not UNDEFINED and not callable(item)
         }
-    if isinstance(value, (list, tuple)):
+    if isinstance(value, (list, tuple, set, frozenset)):
         return [_plain(item, depth + 1) for item in value]
     if isinstance(value, _BINARY):
         return {"type": "Buffer", "data": list(bytes(value))}
@@ -252,6 +254,12 @@ def _plain(value: Any, depth: int) -> Any:
         return _plain(own, depth)
     if isinstance(value, datetime.datetime):
         return to_iso(value)
+    if isinstance(value, Decimal):  # with all of its digits
+        return f"{_MARK}{value}{_MARK}" if value.is_finite() else None
+    if isinstance(value, (datetime.date, datetime.time, UUID, PurePath)):
+        return str(value)
+    if isinstance(value, datetime.timedelta):
+        return _plain(value.total_seconds(), depth)
     if (items := own_list(value)) is not value:
         return _plain(items, depth)
     return {} if value is not UNDEFINED else None

@@ -47,6 +47,7 @@ class _Engine:
     def __init__(self, memory_bytes: int) -> None:
         self.v8: V8 | None = _new_v8(memory_bytes)
         self.holders = 0
+        self.is_given_up = False
         self.parts: set[str] = set()
         self.functions: dict[str, Callable[..., Any]] = {}
         _open.add(self)
@@ -73,7 +74,7 @@ def _new_v8(memory_bytes: int) -> V8:
     except ImportError as error:
         raise missing() from error
     if functions is None or not verified(functions, _guard):
-        return PostedV8(_guard, memory_bytes)
+        return PostedV8(memory_bytes)
     return DirectV8(functions, _guard, memory_bytes)
 
 
@@ -97,6 +98,11 @@ class MiniRacerIsolate:
         self._engine: _Engine | None = engine
 
     def _v8(self) -> V8:
+        if self._engine is not None and self._engine.is_given_up:
+            raise PlatformError(
+                "JavaScript exceeded its time limit in asynchronous code. On this system, that "
+                "stops all JavaScript functions of the flow. Fix the loop and restart the flow."
+            )
         if self._engine is None or self._engine.v8 is None:
             raise PlatformError("This isolate is closed. Create a new one.")
         return self._engine.v8
@@ -128,7 +134,7 @@ class MiniRacerIsolate:
             raise self._why(end, timeout_s) from None
 
     def answer(self, answer: Callable[[bytes], bytes]) -> None:
-        """Answer what scripts ask by ``__host.ask``; they find it where that is possible."""
+        """Answer what scripts ask by ``__host.ask``."""
         v8 = self._v8()
         assert self._engine is not None, "it has an isolate"
         functions = self._engine.functions
@@ -186,6 +192,7 @@ class MiniRacerIsolate:
         """End an isolate that hangs; whoever asks for its key next gets a new one."""
         self._factory.forget(self._key)
         if self._engine is not None:
+            self._engine.is_given_up = True
             self._engine.close()
 
     def close(self) -> None:

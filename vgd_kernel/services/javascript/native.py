@@ -11,11 +11,10 @@ import sys
 from functools import lru_cache
 from typing import Any
 
+from vgd_kernel.services.javascript.v8 import FLAGS
+
 _KNOWN = b"14.4.258.23"
 """The V8 whose interface was read for this file; mini-racer 0.14.1 has it."""
-
-_FLAGS = ("--single-threaded", "--no-memory-protection-keys")
-"""mini-racer's own flag, and: threads that were there before V8 may run its code."""
 
 _P, _INT, _BOOL = ctypes.c_void_p, ctypes.c_int, ctypes.c_bool
 _SHORT: dict[str, tuple[str, Any, tuple[Any, ...]]] = {
@@ -193,7 +192,7 @@ def native() -> Native | None:
     if not sys.platform.startswith("linux"):
         return None
     try:
-        library = init_mini_racer(flags=_FLAGS)
+        library = init_mini_racer(flags=FLAGS)
     except LibAlreadyInitializedError:
         return None
     if library.mr_v8_version() != _KNOWN:

@@ -1,190 +1,306 @@
-"""One V8 isolate on mini-racer's library, called without its event loop.
+"""One V8 isolate on mini-racer's C interface, which every system has.
 
-mini-racer's own ``eval`` costs 86 us a call: a coroutine on an event loop in another thread, and a
-Python callback on V8's thread. Here a call is three C calls and costs 14 us (two cores, Python
-3.11): a task is posted that runs JavaScript (``mr_call_function`` with the text as ``this``), and
-a second one brings what it left behind (``mr_array_push`` on an object whose ``push`` is ours),
-while this thread waits in C without the GIL. Two facts of the library make that safe:
+The isolate has a thread of its own. A call posts two tasks to it: the first runs the code, and the
+second returns the result. Microtasks run between them. Meanwhile the caller waits on a queue,
+answers what scripts ask (so answers come from its thread, as in `direct`), and enforces the limits.
 
-* What ends a task is told to one C function of type ``(number, value)``. That is the type of
-  ``mr_free_value(context, value)`` too: given as the callback, with the context as the number, it
-  frees the unused result at once, and V8's thread never needs the GIL.
-* A posted task can be cancelled while it runs, a plain call cannot. So the author's code, and
-  whatever may call it (getters, ``toJSON``), runs in posted tasks alone.
+The interface lacks three things that `direct` uses:
 
-Microtasks run between two tasks, where nothing can end them. Code that may make some (`settle`)
-is waited for by looking at a flag that a later task sets, and an isolate that does not get
-there is given up as a whole.
+* It cannot create realms. ``realms.js`` emulates them.
+* It cancels tasks, but not microtasks. Those are ended by a heap limit of one byte, at the next
+  garbage collection. If they allocate nothing, the isolate has to be given up.
+* It cannot measure buffers. The growth of the process during a call stands in for that.
 """
 
 from __future__ import annotations
 
 import ctypes
-import time
+import threading
+import weakref
 from collections.abc import Callable
+from functools import cache
+from importlib.resources import files
+from queue import Empty, SimpleQueue
+from time import perf_counter
 from typing import Any
 
-from vgd_kernel.services.javascript.guard import Guard
-from vgd_kernel.services.javascript.v8 import BOOT, EndedError, missing
+import msgspec
+import psutil
 
-_NULL, _STRING = 1, 5
-_SLOTS = 4
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.javascript.mailbox import CHUNK_UNITS, Mailbox
+from vgd_kernel.services.javascript.v8 import BOOT, FLAGS, EndedError, missing
+from vgd_kernel.system.thread_stack import thread_stack_bytes
 
-_GRACE_S = 1.0
-"""How long an isolate may take to end what was cancelled; then it is given up."""
+_SCRIPTS = ("realms.js", "posted.js")
 
-_PORT = rb"""(() => {
-  'use strict';
-  const flags = new Int32Array(new SharedArrayBuffer(16));
-  const { host, evaluate } = PORT;
-  let left = null;
-  Function.prototype.vgd = {
-    run: function () { 'use strict'; left = null; left = host.enter(this); },
-    evaluate: function () { 'use strict'; left = null; left = evaluate(String(this)); },
-    settle: function () { 'use strict'; left = host.settle(); },
-    mark: function () { 'use strict'; flags[0] = Number(this); },
-    box: { push: () => { const text = left; left = null; return text; } },
-    none: [], memory: flags.buffer,
-  };
-})()""".replace(b"PORT", BOOT)
+_STRING, _FIRST_ERROR = 5, 200
+"""mini-racer's types of values."""
+
+_IGNORED, _RESULT, _SIGNAL = _EVENTS = range(3)
+"""Why V8 calls back. The ID of a callback consists of this and the ID of the context."""
+
+_POLL_S = 0.05
+
+_GRACE_POLLS = 60
+"""How long cancelled code may keep running. Polls are counted, so a stalled process loses none."""
+
+_isolates: weakref.WeakValueDictionary[int, PostedV8] = weakref.WeakValueDictionary()
+
+
+def _flags() -> list[str]:
+    """Return V8's flags. It assumes 984 KiB of stack, and would crash on a thread with less."""
+    stack_kib = min(984, thread_stack_bytes() // 1024 * 3 // 4)
+    return [*FLAGS, f"--stack-size={stack_kib}"]
+
+
+@cache
+def _library() -> tuple[Any, Any]:
+    """Return mini-racer's library, and the callback of all isolates."""
+    try:
+        from py_mini_racer._dll import MR_CALLBACK, init_mini_racer
+    except ImportError as error:
+        raise missing() from error
+    dll = init_mini_racer(flags=_flags(), ignore_duplicate_init=True)
+
+    def dispatch(callback_id: int, value: Any) -> None:
+        context, event = divmod(callback_id, len(_EVENTS))
+        if (isolate := _isolates.get(context)) is not None:
+            isolate.notify(event, value)
+
+    _callbacks.append(MR_CALLBACK(dispatch))
+    return dll, _callbacks[0]
+
+
+_callbacks: list[Any] = []
+"""Keeps them alive, also if two threads load the library at once."""
+
+
+def _process_bytes() -> int:
+    try:
+        return int(psutil.Process().memory_info().rss)
+    except (psutil.Error, OSError):  # in a sandbox, which limits the whole process
+        return 0
 
 
 class PostedV8:
-    """An isolate with an entry: a JavaScript function of one text, which leaves one text.
+    """An isolate as `vgd_kernel.services.javascript.v8.V8` says.
 
     Attributes:
-        flags: Four numbers that JavaScript and the host share; 0 is used here.
+        answer: Answers what scripts ask in the middle of a call; must not raise.
     """
 
-    def __init__(self, guard: Guard, memory_limit_bytes: int) -> None:
+    def __init__(self, memory_limit_bytes: int) -> None:
         """Make an isolate.
 
         Raises:
             PlatformError: mini-racer is not installed, or another version than is known here.
         """
-        try:
-            from py_mini_racer._dll import MR_CALLBACK, init_mini_racer
-        except ImportError as error:
-            raise missing() from error
-        self.answer: Callable[[bytes], bytes] = lambda asked: b""  # nobody can ask
-        self._guard = guard
-        self._limit = memory_limit_bytes
-        self._dll: Any = init_mini_racer(ignore_duplicate_init=True)
-        free = ctypes.cast(self._dll.mr_free_value, MR_CALLBACK)
-        self._context: int = self._dll.mr_init_context(free)
-        self._dll.mr_set_hard_memory_limit(self._context, memory_limit_bytes)
-        self._marks = 0
-        self._task = 0
-        self._null = self._dll.mr_alloc_int_val(self._context, 0, _NULL)
-        source = self._text(_PORT)
-        self._dll.mr_eval(self._context, source, self._context)
-        self._dll.mr_free_value(self._context, source)
-        anchor = self._dll.mr_make_js_callback(self._context, self._context)
-        port = self._item(anchor, b"vgd")
-        names = (b"run", b"evaluate", b"settle", b"mark", b"box", b"none")
-        self._run, self._evaluate, self._settle, self._mark, self._box, self._none = (
-            self._item(port, name) for name in names
+        self.answer: Callable[[bytes], bytes] = lambda asked: b""
+        self._dll, callback = _library()
+        self._limit = self._heap_limit = memory_limit_bytes
+        self._busy = threading.Lock()
+        self._events: SimpleQueue[Any] = SimpleQueue()  # questions (bytes), and results
+        self._answers: SimpleQueue[bytes] = SimpleQueue()
+        self._garbage: list[Any] = []
+        self._tasks: tuple[int, ...] = ()
+        self._is_cancelled = self._is_closing = self._is_heavy = False
+        self._initial_bytes = 0  # of the process, early in a call that takes long
+        self._context: int = self._dll.mr_init_context(callback)
+        self._ids = self._context * len(_EVENTS)
+        _isolates[self._context] = self
+        self._boot()
+        self._limit_heap(memory_limit_bytes)
+
+    def _boot(self) -> None:
+        dll, context, result = self._dll, self._context, self._ids + _RESULT
+        script = b"".join((files(__package__) / name).read_bytes() for name in _SCRIPTS)
+        source = b"(function () { %s return connect(%s, this, %d); })" % (script, BOOT, CHUNK_UNITS)
+        for code in (source, b"[]"):
+            dll.mr_eval(context, self._text(code), result)
+        connect, self._no_arguments = self._booted(), self._booted()
+        signal = dll.mr_make_js_callback(context, self._ids + _SIGNAL)
+        dll.mr_call_function(context, connect, signal, self._no_arguments, result)
+        port = self._booted()
+        self._run, self._evaluate, self._settle, self._take, memory = (
+            dll.mr_get_object_item(context, port, self._text(name))
+            for name in (b"run", b"evaluate", b"settle", b"take", b"memory")
         )
-        self._forget_port()
-        memory = self._item(port, b"memory")
-        numbers = ctypes.c_int32 * _SLOTS
-        self.flags = numbers.from_address(memory.contents.value.value_ptr)
+        self._mailbox = Mailbox(memory.contents.value.value_ptr)
+
+    def _booted(self) -> Any:
+        """Return the next result. Using an error as an object would crash the process."""
+        handle = self._events.get()
+        if (value := handle.contents).type >= _FIRST_ERROR:
+            reason = ctypes.string_at(value.value.value_ptr, value.len).decode()
+            self._free()
+            raise PlatformError(f"JavaScript failed to start: {reason}. Reinstall mini-racer.")
+        return handle
 
     def _text(self, text: bytes) -> Any:
         return self._dll.mr_alloc_string_val(self._context, text, len(text), _STRING)
 
-    def _item(self, owner: Any, name: bytes) -> Any:
-        key = self._text(name)
-        found = self._dll.mr_get_object_item(self._context, owner, key)
-        self._dll.mr_free_value(self._context, key)
-        return found
+    def _bytes(self, handle: Any) -> bytes | None:
+        """Free a value, and return it if it is a string."""
+        value = handle.contents
+        text = ctypes.string_at(value.value.value_ptr, value.len) if value.type == _STRING else None
+        self._dll.mr_free_value(self._context, handle)
+        return text
 
-    def _forget_port(self) -> None:
-        """Take our functions out of reach of the scripts."""
-        self._post(self._evaluate, b"delete Function.prototype.vgd")
-        self._take()
+    def _limit_heap(self, limit_bytes: int) -> None:
+        self._dll.mr_set_hard_memory_limit(self._context, limit_bytes)
 
-    def _post(self, function: Any, text: bytes) -> int:
-        dll, context = self._dll, self._context
-        given = dll.mr_alloc_string_val(context, text, len(text), _STRING)
-        task: int = dll.mr_call_function(context, function, given, self._none, context)
-        dll.mr_free_value(context, given)
-        return task
+    def notify(self, event: int, value: Any) -> None:
+        """Take a callback, on the thread of the isolate."""
+        if event == _RESULT:
+            self._events.put(value)
+            return
+        # Freeing it here could free the context too, which would wait for this very thread.
+        self._garbage.append(value)
+        if event == _SIGNAL:
+            self._mailbox.serve(self._relay)
+
+    def _relay(self, question: bytes) -> bytes:
+        """Have the caller's thread answer a question."""
+        self._events.put(question)
+        return self._answers.get()
 
     def evaluate(self, source: bytes, timeout_s: float) -> bytes:
         """Evaluate a script."""
-        self._task = self._post(self._evaluate, source)
-        return self._wait(timeout_s)
+        return self._guarded(self._evaluate, self._take, source, timeout_s)
 
     def enter(self, text: bytes, timeout_s: float, *, settle: bool) -> bytes:
         """Call the entry."""
-        self._task = self._post(self._run, text)
-        if not settle:
-            return self._wait(timeout_s)
-        self._post(self._settle, b"")
-        if not self._reached(timeout_s):
-            self.cancel()
-            raise EndedError(late=True, stuck=not self._reached(_GRACE_S))
-        return self._left(late=False)
+        return self._guarded(self._run, self._settle if settle else self._take, text, timeout_s)
 
-    def _wait(self, timeout_s: float) -> bytes:
-        deadline_s = self._guard.begin(self, timeout_s)
+    def _guarded(self, function: Any, finish: Any, text: bytes, timeout_s: float) -> bytes:
+        with self._busy:
+            if self._is_closing:
+                raise PlatformError("This isolate is closed. Create a new one.")
+            result = self._call(function, finish, text, timeout_s)
+            if result is None or self._exceeds_memory():
+                raise EndedError(late=False)
+            if self._heap_limit > self._limit:
+                self._dll.mr_low_memory_notification(self._context)
+                self._heap_limit = self._limit
+                self._limit_heap(self._limit)
+            return result
+
+    def _call(self, function: Any, finish: Any, text: bytes, timeout_s: float) -> bytes | None:
+        post, context, none = self._dll.mr_call_function, self._context, self._no_arguments
+        self._is_cancelled = False
+        self._garbage.append(argument := self._text(text))
         try:
-            left = self._take()
-        finally:
-            self._guard.end(self)
-        if left is None:
-            raise EndedError(late=time.perf_counter() > deadline_s)
-        return left
+            self._tasks = (
+                post(context, function, argument, none, self._ids + _IGNORED),
+                post(context, finish, none, none, self._ids + _RESULT),
+            )
+            result = self._wait(perf_counter() + timeout_s)
+        except BaseException:  # including KeyboardInterrupt
+            self._stop()
+            raise
+        return self._bytes(result)
 
-    def _left(self, *, late: bool) -> bytes:
-        left = self._take()
-        if left is None:
-            raise EndedError(late=late)
-        return left
+    def _next_event(self, answer: Callable[[bytes], bytes]) -> Any:
+        """Return the result; None if there was a question instead, or nothing for a while."""
+        try:
+            event = self._events.get(timeout=_POLL_S)
+        except Empty:
+            event = None
+        if type(event) is bytes:
+            reply = b""
+            try:
+                reply, event = answer(event), None
+            finally:
+                self._answers.put(reply)
+        for _ in range(len(self._garbage)):
+            self._dll.mr_free_value(self._context, self._garbage.pop())
+        return event
 
-    def _take(self) -> bytes | None:
-        """Wait for all that is posted; return what the last run left, None when it was ended."""
-        dll, context = self._dll, self._context
-        left = dll.mr_array_push(context, self._box, self._null)
-        value = left.contents
-        text = ctypes.string_at(value.value.value_ptr, value.len) if value.type == _STRING else None
-        dll.mr_free_value(context, left)
-        return text
+    def _wait(self, deadline_s: float) -> Any:
+        weigh_at_s, self._initial_bytes = perf_counter() + _POLL_S / 2, 0
+        while (result := self._next_event(self.answer)) is None:
+            if (now_s := perf_counter()) > weigh_at_s:
+                weigh_at_s, size = now_s + _POLL_S / 2, _process_bytes()
+                self._initial_bytes = self._initial_bytes or size
+                # The heap, its garbage, and buffers of twice its size
+                self._is_heavy = size - self._initial_bytes > 4 * self._limit
+            if now_s > deadline_s or self._is_cancelled or self._is_closing or self._is_heavy:
+                raise EndedError(late=True)
+        return result
 
-    def _reached(self, timeout_s: float) -> bool:
-        """Wait until all that is posted is done, microtasks included; False: not in time."""
-        self._marks = (self._marks + 1) & 0x3FFFFFFF
-        self._post(self._mark, str(self._marks).encode())
-        until, pause_s, flags, mark = time.perf_counter() + timeout_s, 0.0, self.flags, self._marks
-        while flags[0] != mark:
-            if time.perf_counter() > until:
-                return False
-            time.sleep(pause_s)  # lets go of the GIL; doubled, so that a long wait costs little
-            pause_s = min(0.002, pause_s * 2 or 0.00002)
-        return True
+    def _stop(self) -> None:
+        """End the call in progress.
+
+        Raises:
+            EndedError: That is impossible, so the isolate has been freed.
+        """
+        self._mailbox.header.is_cancelled = True
+        for task in self._tasks:
+            self._dll.mr_cancel_task(self._context, task)
+        self._is_heavy = self._exceeds_memory()
+        self._limit_heap(1)
+        has_ended = self._drain()
+        self._limit_heap(self._heap_limit)
+        if has_ended:  # a termination that came too late must not hit the next call
+            none = self._no_arguments
+            self._dll.mr_call_function(self._context, self._take, none, none, self._ids + _RESULT)
+        if not (has_ended and self._drain()):
+            self._free()
+            raise EndedError(late=True, stuck=True)
+        self._mailbox.header.is_cancelled = False
+
+    def _drain(self) -> bool:
+        """Discard the next result; return whether it came in time."""
+        for _ in range(_GRACE_POLLS):
+            until_s = perf_counter() + _POLL_S / 2
+            while perf_counter() < until_s:
+                if (result := self._next_event(lambda question: b"")) is not None:
+                    self._bytes(result)
+                    return True
+        return False
 
     def cancel(self) -> None:
-        """End the task that was posted last; may be called in another thread."""
-        self._dll.mr_cancel_task(self._context, self._task)
+        """End the call in progress; may be called in another thread."""
+        self._is_cancelled = True
 
-    def weigh(self) -> None:
-        """Do nothing: mini-racer looks at the heap after each collection, and at that alone."""
+    def _exceeds_memory(self) -> bool:
+        return self._is_heavy or bool(self._dll.mr_hard_memory_limit_reached(self._context))
 
     def recover_memory(self) -> int:
-        """If the limit was reached, collect garbage and return it as what may be held; else 0."""
-        if not self._dll.mr_hard_memory_limit_reached(self._context):
-            return 0
-        self._dll.mr_set_hard_memory_limit(self._context, 0)
-        self._dll.mr_low_memory_notification(self._context)
-        self._dll.mr_set_hard_memory_limit(self._context, self._limit)
-        return self._limit
+        """If the limit was reached, collect garbage and return the bytes still held; else 0.
+
+        The next call, in which scripts let go of them, is charged only for what it adds.
+        """
+        with self._busy:
+            if self._is_closing or not self._exceeds_memory():
+                return 0
+            self._is_heavy, initial_bytes = False, self._initial_bytes
+            self._limit_heap(0)
+            self._call(self._take, self._take, b"", 60)  # absorbs a pending termination
+            self._dll.mr_low_memory_notification(self._context)
+            statistics = self._bytes(self._dll.mr_heap_stats(self._context)) or b""
+            heap_bytes = int(msgspec.json.decode(statistics)["used_heap_size"])
+            self._heap_limit = heap_bytes + self._limit
+            self._limit_heap(self._heap_limit)
+            growth = _process_bytes() - initial_bytes if initial_bytes else 0
+            return max(heap_bytes, growth if growth > 2 * self._limit else 0)
+
+    def _free(self) -> None:
+        self._is_closing = True
+        if _isolates.pop(self._context, None) is not None:
+            self._answers.put(b"")  # in case that a script waits for one
+            self._dll.mr_free_context(self._context)
 
     def close(self) -> None:
-        """End what runs and free the isolate."""
-        context, self._context = self._context, 0
-        if context:
-            self._dll.mr_free_context(context)
+        """End what runs and free the isolate; harmless when it is free."""
+        self._is_closing = True
+        # The calling thread may never return if the interpreter is ending.
+        if self._busy.acquire(timeout=2 * _GRACE_POLLS * _POLL_S):
+            try:
+                self._free()
+            finally:
+                self._busy.release()
 
 
 __all__ = ("PostedV8",)

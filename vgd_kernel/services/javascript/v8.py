@@ -7,6 +7,9 @@ from typing import Protocol
 
 from vgd_kernel.model.errors import PlatformError
 
+FLAGS = ("--single-threaded", "--no-memory-protection-keys")
+"""mini-racer's own flag, and: threads that were there before V8 may run its code."""
+
 BOOT = rb"""(() => {
   'use strict';
   const whole = eval;
@@ -55,7 +58,7 @@ class V8(Protocol):
     Calls come one at a time, of any thread; `cancel` may come from another one meanwhile.
 
     Attributes:
-        answer: Answers ``__host.ask(text)``, which scripts find where they may ask; must not raise.
+        answer: Answers ``__host.ask(text)``; must not raise.
     """
 
     answer: Callable[[bytes], bytes]
@@ -86,4 +89,4 @@ class V8(Protocol):
         """End what runs and free the isolate."""
 
 
-__all__ = ("BOOT", "V8", "EndedError", "missing")
+__all__ = ("BOOT", "FLAGS", "V8", "EndedError", "missing")

@@ -21,6 +21,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.function_node import ARGUMENTS, MESSAGE, FunctionNode
 from vgd_kernel.model.port_types import resolve
 from vgd_kernel.model.schemas import Property, object_schema, parse_schema
+from vgd_kernel.model.signatures import annotations_of, read_signature
 from vgd_kernel.model.tool_functions import CALL, takes_arguments
 from vgd_kernel.model.tools import ArgumentError
 from vgd_kernel.model.type_names import builtin_type
@@ -125,7 +126,7 @@ def _of_node(node: Node) -> Signature | None:
 
 def _of_function(function: Callable[..., Any], open_fields: Sequence[str]) -> Signature:
     described = Signature(function.__name__, inspect.getdoc(function) or "")
-    first = next(iter(inspect.signature(function).parameters))
+    first = next(iter(read_signature(function).parameters))
     if first == MESSAGE:
         return described
     hints = {name: _annotation(function, name) for name in (first, *open_fields)}
@@ -141,7 +142,7 @@ def _of_function(function: Callable[..., Any], open_fields: Sequence[str]) -> Si
 def _annotation(function: Callable[..., Any], parameter: str) -> Any:
     """Return the type of a parameter; ``Any`` where there is none that JSON can stand for."""
     with suppress(KeyError, NameError, PydanticUserError):
-        written = SimpleNamespace(__annotations__={parameter: function.__annotations__[parameter]})
+        written = SimpleNamespace(__annotations__={parameter: annotations_of(function)[parameter]})
         hint = typing.get_type_hints(written, function.__globals__, include_extras=True)[parameter]
         if typing.is_typeddict(hint):
             types = typing.get_type_hints(hint, include_extras=True)
@@ -193,7 +194,7 @@ def _of_code(code: str, name: str) -> Signature | None:
                     function := _definitions(module).get(called)
                 ):
                     opened = [k.arg for k in keywords if ARGUMENTS in ast.unparse(k.value)]
-                    order = inspect.signature(function).parameters
+                    order = read_signature(function).parameters
                     return _of_function(function, [each for each in order if each in opened])
     return Signature(description=ast.get_docstring(handle) or "")
 
@@ -202,7 +203,7 @@ def _of_plain(function: Callable[..., Any], name: str) -> Signature:
     """Return the signature of a function that is called with the arguments themselves."""
     named = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
     hints = {}
-    for each in inspect.signature(function).parameters.values():
+    for each in read_signature(function).parameters.values():
         if each.kind in named:
             hint = _annotation(function, each.name)
             hints[each.name] = hint if each.default is each.empty else typing.NotRequired[hint]

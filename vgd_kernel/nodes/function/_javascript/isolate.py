@@ -121,7 +121,6 @@ class JavaScriptFunction:
         self._source = without_comments(f"{config.func}\n{config.initialize}\n{config.finalize}")
         self._needs = Needs(self._source, ctx)
         self._env = {name: ctx.env(name) for name in self._needs.env}
-        self._env_asked = False
         self._waits = may_wait(config, in_nodejs=self._asks_for_contexts)
         self._at_once = 1 if self._waits and not self._asks_for_contexts else self._most_at_once
         self._contexts: NodeContexts | None = None
@@ -186,8 +185,6 @@ class JavaScriptFunction:
         has_variables = bool(self._contexts) and _has_variables(self._source, config.initialize)
         for module in modules_to_load(config.libs):
             self._isolate.provide(f"node:{module}")
-        has_clock = any(name.endswith("perf_hooks") for name in modules)
-        self._clocked = has_clock and not self._isolate.evaluate("'clock' in __host")
         self._around = self._look_around()
         spec = {
             "id": ctx.id,
@@ -290,7 +287,7 @@ class JavaScriptFunction:
         given = self._news(run)
         if alone:
             given["alone"] = True
-        self._is_routine = len(run) == 1 and not (alone or self._keeps or self._clocked)
+        self._is_routine = len(run) == 1 and not (alone or self._keeps)
         if self._is_routine:
             self._wire_counts = self._ctx.wire_counts
         use = self._use_in(run, given)
@@ -397,16 +394,11 @@ class JavaScriptFunction:
             if around != node._around:
                 node._around = around
                 given.setdefault("around", {})[node._key] = around
-            if node._clocked:
-                given["now"] = self._ctx.now() * 1000
             if node._contexts is not None:
                 node._contexts.refresh(node._key)
         self._add_contexts(run, given)
         if self._border.let_go:
             given["free"], self._border.let_go[:] = self._border.let_go[:], []
-        if self._env_asked:
-            self._env_asked = False
-            given["env"] = self._env_values()
         if self._waits:
             given["waits"] = True
         return given
@@ -577,11 +569,6 @@ class JavaScriptFunction:
                 error = JavaScriptError(rest[1])
                 self._last_error = str(error)
                 self._ctx.error(error, rest[2])
-            case "n":
-                self._env[rest[1]] = self._ctx.env(rest[1])
-                self._env_asked = True
-                self._settle(rest[0])
-                self.receive(self._tokens.pop(rest[0]))
             case "l":
                 self._ctx.log(rest[1], level=rest[0])
             case "u":

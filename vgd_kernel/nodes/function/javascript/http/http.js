@@ -70,8 +70,6 @@ const RAW = [
 // Returns what makes msg.res of the number that the host has for an open request, and the functions of msg.req.
 parts.http = (HostObject, ask) => {
   function call(response, isWrapped, name, given) {
-    if (ask === null)
-      throw new Error('msg.res.' + name + ' cannot be called here; use an http response node');
     const { value, error } = ask(
       'response',
       response,

@@ -9,18 +9,16 @@ const { Buffer, isArrayBuffer, isBytes, isDate, isError, isOpaque } = parts;
 const { isPromise, isRegExp, isSet, modules: MODULES, tagOf, util } = parts;
 // What only Node.js has: code runs there between calls too, and asks for its context values.
 const { companion } = __host;
+// Only where realms are emulated (services/javascript/realms.js).
+const { realms } = __host;
+const { Error, TypeError } = realms?.classes ?? globalThis;
+const adopt = realms?.adopt ?? (value => value);
 const views = new WeakMap(); // the proxies of 4_journals.js
 const rawOf = value => views.get(value)?.raw ?? value;
 const isMap = value => parts.isMap(rawOf(value));
 
 const base64Of = bytes =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
-class MissingEnvironment extends Error {
-  constructor(name) {
-    super('the environment value ' + name + ' is not known yet');
-    this.wanted = name;
-  }
-}
 // A message of which only some properties are here: which ones (names, written, deletes), and its number there.
 const PART = Symbol('part'),
   TOKEN = Symbol('token');
@@ -343,5 +341,5 @@ function revive(value, known) {
 }
 const receive = text => {
   const value = JSON.parse(text);
-  return text.includes('"$vgd"') ? revive(value, new Map()) : value;
+  return adopt(text.includes('"$vgd"') ? revive(value, new Map()) : value);
 };

@@ -8,15 +8,15 @@ function clone(value, seen = new Map()) {
   if (isDate(value)) return new Date(value);
   if (value instanceof Buffer) return Buffer.from(value);
   if (ArrayBuffer.isView(value) || isArrayBuffer(value)) return value.slice(0);
-  if (isRegExp(value)) return new RegExp(value.source, value.flags);
+  if (isRegExp(value)) return adopt(new RegExp(value.source, value.flags));
   if (isPromise(value) || isError(value) || /Weak/.test(tagOf(value)))
     return seen.size ? value : {}; // as lodash does
   const out = Array.isArray(value)
-    ? []
+    ? adopt([])
     : isMap(value)
-      ? new Map()
+      ? adopt(new Map())
       : isSet(value)
-        ? new Set()
+        ? adopt(new Set())
         : Object.create(Object.getPrototypeOf(value));
   seen.set(value, out);
   if (isMap(value)) value.forEach((v, k) => out.set(clone(k, seen), clone(v, seen)));
@@ -196,7 +196,7 @@ function propertyValue(self, value, type, node, msg) {
     case 'bool':
       return /^true$/i.test(value);
     case 'json':
-      return JSON.parse(value);
+      return adopt(JSON.parse(value));
     case 're':
       return new RegExp(value);
     case 'date':
@@ -231,7 +231,7 @@ function utilOf(self) {
   const prepareJSONataExpression = text => {
     const source = String(text),
       known = {};
-    const wrong = askHost?.('jsonata', source);
+    const wrong = askHost('jsonata', source);
     if (wrong) throw wrong;
     return {
       source,
@@ -294,23 +294,13 @@ const redUtil = {
     v instanceof Buffer ? v : Buffer.from(typeof v === 'object' ? JSON.stringify(v) : String(v)),
   parseContextStore
 };
-// V8 alone has a clock of milliseconds: the host tells a finer time with each call.
-const began = Date.now();
-const told = { at: began, ms: 0 };
-const { clock } = __host;
-const performance_ = {
-  timeOrigin: began,
-  now: clock ?? (() => told.ms + Math.max(0, Date.now() - told.at))
-};
-if (!companion) MODULES.perf_hooks = { performance: performance_ };
-// Asks the host in the middle of a call; null where that is not possible.
-const askHost = __host.ask
-  ? (kind, ...args) => {
-      const { value, error } = receive(__host.ask(JSON.stringify([kind, plainly(args)])));
-      if (error) throw new Error(error);
-      return value;
-    }
-  : null;
+if (!companion) MODULES.perf_hooks = { performance: { timeOrigin: Date.now(), now: __host.clock } };
+// Asks the host in the middle of a call.
+function askHost(kind, ...args) {
+  const { value, error } = receive(__host.ask(JSON.stringify([kind, plainly(args)])));
+  if (error) throw new Error(error);
+  return value;
+}
 
 // The environment of the process; in the companion, packages may add to it.
 let environment_ = parts.environment;

@@ -195,6 +195,7 @@ function results(self, token, msgid, msgs, copy, live = false) {
   const first = list[0];
   if (
     self.next !== null &&
+    !(realms?.isObserved && self.next.realm !== self.realm) && // it has to be adopted
     count === 1 &&
     list.length === 1 &&
     !alone &&

@@ -2,8 +2,18 @@
 
 // Node-RED gives each function node globals of its own. Where nobody can see that, they share some.
 let sharedRealm = null;
-const realmOf = apart =>
-  !__host.realm ? globalThis.eval : apart ? __host.realm() : (sharedRealm ??= __host.realm());
+function load(self, source, isApart) {
+  if (realms) {
+    const refuse = error => report(self, 'e', null, failure(error), {});
+    const { value, realm } = realms.load(source, isApart, refuse);
+    self.realm = realm;
+    self.scope = realm?.global;
+    return value;
+  }
+  const evaluate = isApart ? __host.realm() : (sharedRealm ??= __host.realm());
+  self.scope = evaluate('this');
+  return evaluate(source);
+}
 function outcomeOf(work) {
   try {
     return JSON.stringify({ value: pack(work()) });
@@ -26,7 +36,6 @@ const vgd = (globalThis.__vgd = {
       next: null,
       passed: 0,
       env: facts.env,
-      asked: new Set(),
       closers: [],
       op(...op) {
         ops.push([key, ...op]);
@@ -108,7 +117,6 @@ const vgd = (globalThis.__vgd = {
       get: name => {
         if (!Object.hasOwn(self.env, name)) {
           if (spec.envKnown && !String(name).startsWith('$parent.')) return environment_?.[name];
-          if (!askHost) throw new MissingEnvironment(String(name));
           self.env[name] = askHost('env', key, String(name));
         }
         return self.env[name] ?? environment_?.[name]; // what a package has set there
@@ -116,10 +124,10 @@ const vgd = (globalThis.__vgd = {
     };
     const ownTimers = timersOf(self),
       later = ownTimers.setTimeout;
-    const whole = realmOf(apart);
-    self.scope = whole('this');
-    self.code = whole(
-      `${source}\n//# sourceURL=${spec.lines ? 'typescript-' + key : '<anonymous>'}`
+    self.code = load(
+      self,
+      `${source}\n//# sourceURL=${spec.lines ? 'typescript-' + key : '<anonymous>'}`,
+      apart
     )(
       context,
       flow,
@@ -183,15 +191,10 @@ const vgd = (globalThis.__vgd = {
     const self = nodes.get(key);
     if (!self) return '[]';
     alone = given.alone === true;
-    if (given.now !== undefined) {
-      told.ms = given.now;
-      told.at = Date.now();
-    }
     if (given.free) for (const number of given.free) lent.delete(number);
     if (given.current)
       for (const other of given.current.split(' ')) companion.lacksContexts(nodes.get(other));
     if (given.fire !== undefined || given.answer) useRecent(self);
-    if (given.env) Object.assign(self.env, given.env);
     if (given.next)
       for (const from of Object.keys(given.next))
         nodes.get(from).next = nodes.get(given.next[from]) ?? null;
@@ -224,6 +227,7 @@ const vgd = (globalThis.__vgd = {
       const call = calls.get(given.fire);
       if (call) {
         if (!call.repeat) calls.delete(given.fire);
+        realms?.enter(call.self.realm);
         call.run();
       }
     }
@@ -240,6 +244,7 @@ const vgd = (globalThis.__vgd = {
     if (given.init) this.init(self);
     if (companion) return this.beginSteps(given.first !== undefined);
     if (waiting.length) work();
+    if (given.waits) realms?.enter(self.realm); // for its promises
     return given.waits ? '' : this.drain();
   }
 });

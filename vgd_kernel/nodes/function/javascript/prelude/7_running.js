@@ -1,5 +1,8 @@
 // How a node runs, starts and closes, and what is told at the end of a turn.
 
+function raise(error) {
+  throw error;
+}
 Object.assign(vgd, {
   run(self, token, msg) {
     const msgid = msg._msgid;
@@ -51,23 +54,21 @@ Object.assign(vgd, {
         results(self, token, msg._msgid, value, false);
       if (end) self.op('d', token, self.spec.completes ? pack(msg) : null);
     };
-    const before = ops.length;
     const fail = error => {
-      if (error instanceof MissingEnvironment && !self.asked.has(error.wanted)) {
-        self.asked.add(error.wanted);
-        ops.length = Math.min(before, ops.length);
-        self.op('n', token, error.wanted);
-      } else if (error === undefined || error === '') self.op('d', token, null);
+      if (error === undefined || error === '') self.op('d', token, null);
       else {
         const told = failure(error, msg);
         report(self, 'f', token, told, pack(msg));
       }
     };
     try {
+      realms?.enter(self.realm);
       const value = self.code.run.call(self.scope, msg, node);
+      realms?.enter(null, raise);
       if (isPromise(value)) value.then(finish).catch(fail);
       else finish(value);
     } catch (error) {
+      realms?.enter(null);
       fail(error);
     }
   },
@@ -118,6 +119,7 @@ Object.assign(vgd, {
       ...outside(self.node),
       send: () => self.op('e', null, { message: 'Cannot send from close function' }, null)
     };
+    realms?.enter(self.realm);
     for (const call of [() => self.code.close.call(self.scope, node), ...self.closers])
       try {
         call.call(self.node, () => {});
@@ -131,6 +133,7 @@ Object.assign(vgd, {
     return text;
   },
   drain() {
+    realms?.enter(null);
     storeChanges();
     for (const self of moved) {
       self.op('p', self.passed);
@@ -162,6 +165,7 @@ Object.assign(vgd, {
   }
 });
 __host.enter = given => {
+  realms?.enter(null); // code that was stopped has not left its realm
   const text = String(given);
   return text[0] === '{' ? vgd.enter(receive(text)) : answerRequest(text);
 };

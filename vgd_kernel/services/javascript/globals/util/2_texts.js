@@ -33,7 +33,7 @@ class TextDecoder {
   #begun = false;
   constructor(label = 'utf-8', options = {}) {
     const asked = String(label).trim().toLowerCase();
-    this.#codec = SPELLED[asked] ?? parts.ask?.('encoding', asked);
+    this.#codec = SPELLED[asked] ?? parts.ask('encoding', asked);
     if (!this.#codec)
       throw fault(
         RangeError,

@@ -25,7 +25,6 @@ const encoded = args => args.map((value, index) => plain.call(args, index, value
 Object.assign(parts, {
   unsupported,
   askPython(kind, ...args) {
-    if (!__host.ask) throw unsupported('This module');
     const question = '@' + JSON.stringify([kind, encoded(args)], plain);
     const { value, error } = JSON.parse(String(__host.ask(question)), revived);
     if (error !== undefined) throw new Error(error);

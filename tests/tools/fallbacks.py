@@ -1,0 +1,16 @@
+"""Selects the engines of other platforms. As a plugin (``-p fallbacks``), for a whole test run."""
+
+import pytest
+
+
+def use_posted_v8(monkeypatch):
+    monkeypatch.setattr("vgd_kernel.services.javascript.mini_racer.native", lambda: None)
+
+
+def use_reference_jsonata(monkeypatch):
+    monkeypatch.setattr("vgd_kernel.model.js.jsonata.has_jsonatapy", lambda: False)
+
+
+def pytest_configure():
+    use_posted_v8(pytest.MonkeyPatch())
+    use_reference_jsonata(pytest.MonkeyPatch())
