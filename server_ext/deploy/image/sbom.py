@@ -19,7 +19,7 @@ from urllib.parse import quote
 Component = dict[str, Any]
 
 SANDBOX_LIBRARIES = (
-    "js-yaml", "moment", "moment-timezone", "node-inspect-extracted", "sax", "sucrase",
+    "js-yaml", "jsonata", "moment", "moment-timezone", "node-inspect-extracted", "sax", "sucrase",
     "whatwg-url",
 )  # fmt: skip
 """What ``labextension/libraries`` bundles for V8; to npm these are for development."""

@@ -21,7 +21,7 @@ def chain(*functions):
     with flow.run() as run:
         messages = run.messages("out").follow()
         for _ in range(2):
-            run.inject("in")
+            run.send("in")
             results.append(next(messages)["payload"])
     return results
 

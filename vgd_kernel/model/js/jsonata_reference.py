@@ -80,7 +80,9 @@ class ReferenceExpression:
         )
         self._enter(_encode([self._definition]))
 
-    def evaluate(self, data: Any, bindings: dict[str, Any] | None, hide: Callable[[Any], Any]) -> Any:
+    def evaluate(
+        self, data: Any, bindings: dict[str, Any] | None, hide: Callable[[Any], Any]
+    ) -> Any:
         """Return the result, or ``UNDEFINED``; ``hide`` replaces the values that JSON lacks.
 
         Raises:

@@ -6,7 +6,8 @@ prelude in a restricted Node.js process (`vgd_kernel.services.nodejs.functions`)
 `modules` provides the common modules in the isolate.
 
 - `mini_racer`: creates isolates. `direct` and `posted`: the two ways to call one (`v8`).
-- `guard`: ends code that exceeds its time or memory.
+- `guard`: ends direct calls that exceed their time or memory.
+- `mailbox`, ``posted.js`` and ``realms.js``: give `posted` what only the C++ interface has.
 """
 
 from vgd_kernel.services.javascript.mini_racer import MiniRacerFactory

@@ -20,6 +20,7 @@ function connect(port, signal, chunkUnits) {
     header[START] = start;
     signal();
   }
+  host.mayBeLost = true;
   host.realms = emulateRealms();
   host.clock = () => {
     request(CLOCK, 0);

@@ -25,7 +25,7 @@ from time import perf_counter
 from typing import Any
 
 import msgspec
-import psutil
+import psutil  # type: ignore[import-untyped]
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.javascript.mailbox import CHUNK_UNITS, Mailbox
@@ -77,8 +77,10 @@ _callbacks: list[Any] = []
 
 
 def _process_bytes() -> int:
+    """Return the size of this process; on Linux and Windows, including its untouched pages."""
     try:
-        return int(psutil.Process().memory_info().rss)
+        sizes = psutil.Process().memory_info()
+        return int(getattr(sizes, "data", 0) or getattr(sizes, "private", 0) or sizes.rss)
     except (psutil.Error, OSError):  # in a sandbox, which limits the whole process
         return 0
 

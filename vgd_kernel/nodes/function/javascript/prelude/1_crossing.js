@@ -13,6 +13,8 @@ const { companion } = __host;
 const { realms } = __host;
 const { Error, TypeError } = realms?.classes ?? globalThis;
 const adopt = realms?.adopt ?? (value => value);
+// An endless loop can end this engine, so it must never hold the only copy of a context value.
+const { mayBeLost } = __host;
 const views = new WeakMap(); // the proxies of 4_journals.js
 const rawOf = value => views.get(value)?.raw ?? value;
 const isMap = value => parts.isMap(rawOf(value));

@@ -31,7 +31,7 @@ const lossOf = value => (isMap(value) || isSet(value) ? 'collection' : loses(val
 function placeOf([number, mayLead]) {
   if (!places.has(number))
     // An isolate that cannot ask its host is given up when a promise loops.
-    places.set(number, { number, mayLead, values: {}, slots: new Map() });
+    places.set(number, { number, mayLead: mayLead && !mayBeLost, values: {}, slots: new Map() });
   return places.get(number);
 }
 function slotOf(place, key) {
