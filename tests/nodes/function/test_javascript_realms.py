@@ -1,5 +1,10 @@
 """Emulated realms give the results of real ones, or an error."""
 
+import os
+import subprocess
+import sys
+from pathlib import Path
+
 import pytest
 from fallbacks import use_posted_v8
 
@@ -81,3 +86,14 @@ def test_a_loop_that_cannot_be_stopped_is_reported_for_every_message(monkeypatch
     monkeypatch.setattr("vgd_kernel.services.javascript.posted._GRACE_POLLS", 0)
     for error in chain({"func": "await 0; for (;;) {}", "timeout": 0.1}):
         assert "Fix the loop and restart the flow" in error
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1500)
+def test_contexts_limits_modules_and_the_sandbox_hold_on_the_fallbacks():
+    folder = Path(__file__).parent
+    topics = ("ahead", "confined", "contexts", "message", "modules")
+    files = [*folder.glob("test_function*"), *(folder / f"test_javascript_{t}.py" for t in topics)]
+    variables = os.environ | {"PYTHONPATH": str(folder.parents[1] / "tools")}
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "fallbacks", *files]
+    subprocess.run(command, env=variables, check=True)

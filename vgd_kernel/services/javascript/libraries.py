@@ -16,7 +16,7 @@ from vgd_kernel.model.services import JavaScript
 CALL_S = 60.0
 """Longest call; js-yaml reads some 20 MB a second, so the isolate's memory runs out first."""
 
-_HOST_ERRORS = "const { Error, RangeError, TypeError } = __host.realms?.classes ?? globalThis;"
+HOST_ERRORS = "const { Error, RangeError, TypeError } = __host.realms?.classes ?? globalThis;"
 """Where realms are emulated, this makes the errors of a script come from outside the functions."""
 
 _ENTRY = """
@@ -56,7 +56,7 @@ def part(name: str) -> str:
     for folder in ("buffer", "util"):  # the files of a folder share one scope
         paths = sorted(files(__package__).joinpath("globals", folder).iterdir(), key=str)
         text = "\n".join(path.read_text("utf-8") for path in paths)
-        scripts.append(f"(() => {{ 'use strict';{_HOST_ERRORS}\n{text}\n}})();")
+        scripts.append(f"(() => {{ 'use strict';{HOST_ERRORS}\n{text}\n}})();")
     return f"{''.join(scripts)}0"
 
 
@@ -70,4 +70,4 @@ def load_library(isolate: JavaScript, name: str) -> Callable[[bytes], bytes]:
     return lambda arguments: isolate.enter(call % arguments, timeout_s=CALL_S)
 
 
-__all__ = ("load_library", "part")
+__all__ = ("HOST_ERRORS", "load_library", "part")

@@ -9,6 +9,7 @@ from importlib.resources import files
 from typing import Any
 
 from vgd_kernel.model.js.kinds import BigInt
+from vgd_kernel.services.javascript.libraries import HOST_ERRORS
 from vgd_kernel.services.javascript.modules import exchange, hashes, jwk, keys
 from vgd_kernel.services.javascript.modules.ciphers import CIPHERS, CURVES, cipher, told
 from vgd_kernel.services.javascript.modules.compression import Compressions, compression
@@ -45,7 +46,7 @@ def script(folder: str) -> str:
     """Return the script that adds the modules of a folder to ``__parts.modules``."""
     paths = sorted(files(__package__).joinpath(folder).iterdir(), key=str)
     text = "\n".join(path.read_text("utf-8") for path in paths)
-    define = f"(ask => {{ 'use strict';\n{text}\n}})(__parts.askPython)"
+    define = f"(ask => {{ 'use strict';{HOST_ERRORS}\n{text}\n}})(__parts.askPython)"
     return f"Object.assign(__parts.modules, {define}); 0"
 
 
