@@ -27,3 +27,13 @@ def test_logging_stays_as_it_was_and_the_users_configuration_wins():
     before, after = found["levels"]
     assert before == after
     assert (found["handlers"], found["profile"], found["tick"]) == (0, False, "70ms")
+
+
+def test_repeated_calls_do_not_pile_up_defaults():
+    import dask.config
+
+    from vgd_kernel.services.cluster.dask_import import QUIET, import_distributed
+
+    for _ in range(3):
+        import_distributed()
+    assert dask.config.defaults.count(QUIET) == 1

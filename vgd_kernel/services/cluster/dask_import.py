@@ -34,7 +34,8 @@ def import_distributed(level: int = logging.ERROR) -> ModuleType:
     with without_collector():  # of a large import nothing is garbage
         import distributed
 
-    dask.config.update_defaults(QUIET)
+    if QUIET not in dask.config.defaults:  # Dask keeps every update, and merges them all each time
+        dask.config.update_defaults(QUIET)
     logging.getLogger("distributed").setLevel(level)
     return distributed  # type: ignore[no-any-return]  # distributed has no types
 
