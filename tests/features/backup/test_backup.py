@@ -9,6 +9,7 @@ import random
 import shutil
 import sqlite3
 import tarfile
+import time
 from dataclasses import replace
 from pathlib import Path
 
@@ -25,15 +26,18 @@ from vgd_kernel.features.backup.restoring import restore
 from vgd_kernel.features.backup.targets import targets_of
 from vgd_kernel.features.backup.writing import write_backup
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.trust import Trust
 from vgd_kernel.features.hub.space_lists import KNOWN, write_names
 from vgd_kernel.features.hub.spaces.home import find_account
 from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note, write_note
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.states.moving import settle
 from vgd_kernel.services.states.origin import read_origin
 from vgd_kernel.services.store import Store
@@ -435,3 +439,45 @@ def test_a_restore_first_names_the_deployments_that_it_sets_back_or_removes(
     (note,) = vgd("restore", archive, "elsewhere", "--dry-run")["warnings"]
     assert 'runs "changed" (revision 1), "same" (revision 1)' in note
     assert set(tree(work.parent)) == before
+
+
+@pytest.mark.parametrize("state", ["", "state", "work/.state"])
+def test_what_was_revoked_after_the_backup_stays_revoked(
+    machine, vgd, tmp_path, monkeypatch, state
+):
+    work, state = tmp_path / "work", tmp_path / state if state else None
+    furnish(work, state)
+    if state:
+        monkeypatch.setenv("VGD_STATE_DIR", str(state))
+    security = places_of(work, Settings(), state).account / "security"
+    authority = Authority.create(security / "authority")
+    authority.issue("hub", "server", security / "identity")
+    kept, stolen = (authority.issue(name, "worker", tmp_path / name) for name in ("kept", "stolen"))
+    authority.invite("meter", "worker", uses=5)
+    archive = vgd("backup", work, "--to", "safe")["archive"]
+    authority.revoke("stolen")
+    authority.revoke_invitation(authority.invitations()[0].id)
+    assert "revoke them" not in str(vgd("restore", archive, work, "--replace")["warnings"])
+    trust = Trust.open(security / "identity", security / "authority")
+    assert trust.identity.check(kept.certificate).name == "kept"
+    with pytest.raises(PeerError, match="was revoked"):
+        trust.identity.check(stolen.certificate)
+    assert (trust.authority.barred(), trust.authority.invitations()) == ({"stolen"}, ())
+
+
+def test_a_new_machine_warns_of_lost_revocations_and_workers_take_its_own(work, machine, vgd):
+    def folder():
+        return places_of(work, Settings()).account / "security/authority"
+
+    authority = Authority.create(folder())
+    device, *_ = (authority.issue(name, "worker", work.parent / name) for name in "abc")
+    archive = vgd("backup", work, "--to", "safe")["archive"]
+    for name in "bc":
+        authority.revoke(name)
+    device.take(revoked=authority.revoked)
+    machine("second")
+    assert "revoke them again" in str(vgd("restore", archive, "new")["warnings"])
+    restored = Authority(folder(), clock=lambda: time.time() + 60)
+    restored.revoke("a")
+    device.take(revoked=restored.revoked)
+    assert device.is_revoked

@@ -212,3 +212,15 @@ async def test_a_revoked_device_leaves_the_list(fleet):
     fleet.authority.revoke("a")
     await fleet.platform.collector.collect()
     assert fleet.devices.all() == []
+
+
+async def test_a_revoked_device_in_an_older_store_leaves_the_list_and_its_groups(fleet):
+    await fleet.deploy("meters", "meter", each=True)
+    await fleet.runs("a", "meter")
+    await fleet.halt("a")
+    await fleet.stack.aclose()
+    fleet.authority.revoke("a")
+    await fleet.start()
+    await fleet.devices.observe(await fleet.platform.collector.collect())
+    await fleet.shows("state")
+    await until(lambda: fleet.service.describe("meters")["devices"]["total"] == 0)

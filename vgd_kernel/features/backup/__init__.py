@@ -7,7 +7,7 @@ then renames them, so it happens completely or not at all.
 - Backing up: `contents` and `walking` select files, `snapshots` copies each consistently, and
   `writing` makes the archive. `command` starts the process, and `plans` schedules it.
 - Restoring: `reading` validates the archive, `targets` checks the destinations, and `restoring`
-  and `staging` put it in place.
+  and `staging` put it in place. `revocations` keeps removed devices out.
 - The format: `manifest`, `compression`, and `sealing` (encryption with age).
 """
 

@@ -16,6 +16,7 @@ from pathlib import Path
 
 from vgd_kernel.features.backup.manifest import BackupError, Summary
 from vgd_kernel.features.backup.reading import Archive
+from vgd_kernel.features.backup.revocations import keep_revocations
 from vgd_kernel.features.backup.setbacks import setbacks
 from vgd_kernel.features.backup.staging import Stage
 from vgd_kernel.features.backup.targets import Target, refuse_occupied
@@ -43,7 +44,7 @@ def restore(
         targets: See `targets_of`.
         replace: What is in the way is set aside, into a folder beside its own.
         owner: The account of the space that it is restored as.
-        announce: Gets a sentence for each running deployment that is affected, before any change.
+        announce: Gets a sentence for each affected deployment or authority, before any change.
         dry_run: Stop after that, and leave nothing behind; the targets may be in use.
 
     Raises:
@@ -57,6 +58,8 @@ def restore(
             _check_room(stage.roots, archive.manifest.size_bytes)
             stage.fill(archive)
             for text in setbacks(targets, stage.path_of):
+                announce(text)
+            for text in keep_revocations(targets, stage.path_of):
                 announce(text)
             if dry_run:
                 stage.discard()

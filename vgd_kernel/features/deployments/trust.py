@@ -8,6 +8,7 @@ certificate expired comes to a door (`vgd_kernel.features.deployments.worker.ret
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import time
 from collections.abc import Callable, Collection, Iterable
@@ -73,6 +74,9 @@ class Trust:
         authority = Authority(authority_folder) if (authority_folder / KEY).exists() else None
         if authority is not None and authority.certificate != identity.authority:
             authority = None
+        if authority is not None:  # before any worker connects; `run` reports a failure
+            with contextlib.suppress(VgdError, OSError, ValueError):
+                identity.take(revoked=authority.revoked)
         return cls(identity, authority)
 
     def require(self) -> None:

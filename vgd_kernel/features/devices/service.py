@@ -195,7 +195,9 @@ class Devices:
         if self._authority is not None and len(self._links) < len(self._records):
             revoked = await asyncio.to_thread(self._authority.barred)
             for name in (revoked & self._records.keys()) - self._links.keys():
-                self._drop(name)
+                if self._controller.machine.worker_named(name) is None:
+                    self._controller.post(Retire(name))
+                    self._drop(name)
         if self.monotonic() - self._saved_s >= SAVE_EVERY_S:
             self._saved_s = self.monotonic()
             self._unsaved.update(self._links)

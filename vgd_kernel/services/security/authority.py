@@ -34,6 +34,7 @@ from vgd_kernel.services.security.certificates import (
     make_revocations,
     make_root,
     new_key,
+    number_of,
     peer_of_certificate,
     to_pem,
 )
@@ -328,20 +329,28 @@ class Authority:
                     f"No valid certificate or token was issued to {name!r}. Known names: {known}. "
                     "See `vgd ca list`."
                 )
-            revoked = make_revocations(
-                {
-                    int(entry.serial, 16): at(entry.revoked_s)
-                    for entry in ledger.issued
-                    if entry.revoked_s is not None
-                },
-                previous=x509.load_pem_x509_crl(self.revoked),
-                root=self.certificate,
-                root_key=self._key,
-                now=at(self._clock()),
-            )
-            self._write(ledger)
-            write_private(self._folder / REVOKED, to_pem(revoked))
+            self._write_revocations(ledger, self.revoked)
         return changed
+
+    def catch_up(self, current: Authority) -> None:
+        """Give a restored copy the certificates, revocations and tokens of the one it replaces."""
+        with self._changing():
+            ledger = current._read().with_certificates_of(self._read())
+            try:
+                self._write_revocations(ledger, self.revoked, current.revoked)
+            except (FileNotFoundError, ValueError):  # a damaged list may be why it is restored
+                self._write_revocations(ledger, self.revoked)
+
+    def _write_revocations(self, ledger: Ledger, *previous: bytes) -> None:
+        revoked = make_revocations(
+            {int(e.serial, 16): at(e.revoked_s) for e in ledger.issued if e.revoked_s is not None},
+            previous=max(map(x509.load_pem_x509_crl, previous), key=number_of),
+            root=self.certificate,
+            root_key=self._key,
+            now=at(self._clock()),
+        )
+        self._write(ledger)
+        write_private(self._folder / REVOKED, to_pem(revoked))
 
     def invite(
         self, name: str, role: Role, *, lifetime_s: float = INVITATION_S, uses: int | None = None

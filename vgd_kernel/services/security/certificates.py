@@ -145,7 +145,8 @@ def make_revocations(
     issued, number = now - 2 * SKEW, 1
     if previous is not None:
         issued = max(issued, previous.last_update_utc + timedelta(seconds=1))
-        number = number_of(previous) + 1
+        # after a restore, workers may hold later lists than the previous one
+        number = max(number_of(previous) + 1, int(now.timestamp()))
     builder = (
         x509.CertificateRevocationListBuilder()
         .issuer_name(root.subject)

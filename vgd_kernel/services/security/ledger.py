@@ -113,6 +113,12 @@ class Ledger:
         changed += sum(e.name == name and len(e.keys) < e.limit for e in self.invitations)
         return replace(self, issued=issued, invitations=kept), changed
 
+    def with_certificates_of(self, other: Ledger) -> Self:
+        """Return the ledger with another copy's certificates; a revocation in either one holds."""
+        both = sorted((*self.issued, *other.issued), key=lambda entry: entry.issued_s)
+        revoked = {entry.serial: entry for entry in both if entry.revoked_s is not None}
+        return replace(self, issued=tuple(({e.serial: e for e in both} | revoked).values()))
+
     def with_invitation(self, invitation: Invitation, now_s: float) -> Self:
         """Return the ledger with one more token, without those that have expired."""
         kept = (entry for entry in self.invitations if entry.expires_s > now_s)
