@@ -24,6 +24,7 @@ FILE = "meters/read.flow.json"
 CODE = """import helper
 with open('seen.txt', 'a') as file:
     print(helper.VERSION, open('unit.txt').read(), file=file)
+print('printed', helper.VERSION)
 return {'payload': 'version ' + helper.VERSION}"""
 
 
@@ -110,12 +111,14 @@ def test_jobs_build_their_environment_on_the_server_and_on_a_worker(project, pro
         assert list(project.device.glob("state/python-cache/packages/*/gauge"))
         project.vgd("job", "run", "here")
         assert whole_lines(project.root / "meters/seen.txt") == ["1 kWh"] * 2
+        assert "printed 1" in project.vgd("job", "logs", "here")
 
 
 def test_the_command_line_and_python_run_a_flow_with_its_packages(project):
     assert "vgd packages install" in project.vgd("run", FILE, "--until-idle", fails=True)
     assert "gauge==1" in project.vgd("packages", "install", FILE)
-    assert "version 1" in project.vgd("run", FILE, "--until-idle")
+    output = project.vgd("run", FILE, "--until-idle")
+    assert ("version 1" in output, output.count("printed 1")) == (True, 1)
     script = """import vgd_kernel as vgd
 flow = vgd.Flow("live")
 flow.python_environment(packages=["gauge>=1,<3"])

@@ -195,6 +195,7 @@ async def test_a_deploy_is_refused_with_the_reason(site):
         (flow(VERSION, "gauge"), {"placement": Placement()}, "Deploy with --bring-packages"),
         (flow(VERSION, "gauge"), {"is_guest": True}, "Ask the owner"),
         (flow(VERSION, "gauge>5"), {}, "cannot be locked: .*gauge>5"),
+        (flow(VERSION, "Gauge[Fast_IO]"), {}, 'gauge==2 has no extra named "fast-io"'),
         (flow(VERSION, files=["gone.csv"]), {}, "lists gone.csv"),
         (flow(VERSION, files=["vgd.toml"]), {"sandbox": True}, "vgd.toml cannot be included"),
     ):
@@ -262,3 +263,26 @@ async def test_a_worker_without_uv_installs_packages_and_their_programs(site, mo
     code = "import gauge, subprocess\nreturn {'payload': subprocess.getoutput('gauge')}"
     await site.put("a", flow(code, "gauge==3"))
     assert await site.result("a") == "3"
+
+
+async def test_printed_text_and_exit_handlers_are_not_lost(site, capsys):
+    wheel(site.index, "meter", "1", requires=["gauge[not-the-flows-mistake]"])
+    code = "import atexit\natexit.register(print, 'three')\nprint('one')\nprint('two', end='')\n"
+    await site.put("a", flow(code + VERSION, "meter"))
+    assert await site.result("a") == "2"
+    await site.end_worker("one")
+    assert capsys.readouterr().out == "one\ntwo\nthree\n"
+
+
+async def test_errors_name_an_undeclared_package_and_the_state(site):
+    (installed := site.folder / "site-packages").mkdir()
+    (installed / "plots.py").write_text("from gauge import newer")
+    code = (
+        "import sys, threading\nif 'lock' in msg:\n    state['lock'] = threading.Lock()\n"
+        f"else:\n    sys.path.append({str(installed)!r})\n    import plots"
+    )
+    await site.put("a", flow(code, "gauge"))
+    await site.settled("a")
+    assert "plots comes from the machine" in (await site.ask("a"))["text"]
+    text = (await site.ask("a", lock=True))["text"]
+    assert ("state cannot be passed" in text, "msg.state" in text) == (True, False)

@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import asyncio
 import netrc
+import re
 import shutil
 import sys
 import tomllib
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlsplit
 from urllib.request import url2pathname
 from weakref import WeakValueDictionary
+
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
 
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock, Package, Wheel
@@ -28,6 +33,7 @@ RESOLVE_LIMIT_S = 300.0
 LARGEST_WHEEL_BYTES = 8 << 30
 
 _DEFAULT_INDEXES = ("UV_DEFAULT_INDEX", "UV_INDEX_URL", "PIP_INDEX_URL")
+_UNKNOWN_EXTRA = re.compile(r"`(([\w.-]+)==[^`]+)` does not have an extra named `([^`]+)`")
 _downloads: WeakValueDictionary[tuple[int, Path], asyncio.Lock] = WeakValueDictionary()
 
 
@@ -47,6 +53,7 @@ async def resolve(
     find_links: Path | None = None,
     constraints: Sequence[str] = (),
     with_dependencies: bool = True,
+    check_extras: bool = True,
 ) -> Lock:
     """Lock requirements for all platforms. Only wheels are considered, so no package code runs.
 
@@ -56,6 +63,7 @@ async def resolve(
         find_links: A folder with further wheels.
         constraints: Limits on the versions of whatever is needed.
         with_dependencies: Whether to lock what they require, too.
+        check_extras: Whether to refuse an extra that its package does not have.
 
     Raises:
         PackageError: There is no solution, or the index cannot be reached.
@@ -74,6 +82,7 @@ async def resolve(
                 "--universal", "--python", sys.executable, "--python-version", OLDEST_PYTHON,
                 "--only-binary", ":all:", "--output-file", "pylock.toml", *options,
                 folder=folder, variables=variables, timeout_s=RESOLVE_LIMIT_S,
+                on_messages=partial(_refuse_unknown_extras, requirements) if check_extras else None,
             )  # fmt: skip
         except PackageError as error:
             raise PackageError(
@@ -86,6 +95,16 @@ async def resolve(
             wheels = tuple([await _wheel(file, folder, cache) for file in files])
             packages.append(Package(row["name"], row["version"], wheels, row.get("marker", "")))
     return Lock(tuple(requirements), tuple(packages))
+
+
+def _refuse_unknown_extras(requirements: Sequence[str], messages: str) -> None:
+    """Raise where uv only warns, except for the mistakes of a dependency."""
+    for pinned, name, extra in _UNKNOWN_EXTRA.findall(messages):
+        for each in map(Requirement, requirements):
+            if canonicalize_name(each.name) == name and extra in map(
+                canonicalize_name, each.extras
+            ):
+                raise PackageError(f'{pinned} has no extra named "{extra}".')
 
 
 async def _wheel(row: Mapping[str, Any], folder: Path, cache: Cache) -> Wheel:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 import shutil
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -44,6 +44,7 @@ async def run_uv(
     variables: Mapping[str, str] | None = None,
     is_configured: bool = True,
     timeout_s: float = 3600,
+    on_messages: Callable[[str], object] | None = None,
 ) -> str:
     """Run uv and return its output; canceling the call ends it.
 
@@ -53,6 +54,7 @@ async def run_uv(
         variables: Further environment variables.
         is_configured: Whether this machine's ``uv.toml`` and ``UV_*`` variables apply.
         timeout_s: When to give up.
+        on_messages: Gets its warnings and other messages, if it succeeds.
 
     Raises:
         PackageError: It failed; the text has no passwords.
@@ -62,7 +64,8 @@ async def run_uv(
         environment = {k: v for k, v in environment.items() if not k.startswith("UV_")}
         environment["UV_NO_CONFIG"] = "1"
     environment |= {"UV_PYTHON_DOWNLOADS": "never", "UV_NO_WRAP": "1", **(variables or {})}
-    command = [find_uv(), "--quiet", "--no-cache", "--color=never", *arguments]
+    verbosity = "--no-progress" if on_messages else "--quiet"
+    command = [find_uv(), verbosity, "--no-cache", "--color=never", *arguments]
     try:
         process = await start(command, stdout=PIPE, stderr=PIPE, env=environment, cwd=folder)
     except OSError as error:
@@ -77,6 +80,8 @@ async def run_uv(
         words = re.sub(r"[×╰├│─▶]|^error:|(?<=://)[^/\s]*@", "", errors.decode(errors="replace"))
         text = " ".join(words.split())[:LONGEST_ERROR] or f"uv {describe_exit(process.returncode)}"
         raise PackageError(f"{text.rstrip('.')}.")
+    if on_messages:
+        on_messages(errors.decode(errors="replace"))
     return output.decode()
 
 

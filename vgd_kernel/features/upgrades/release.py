@@ -103,9 +103,11 @@ async def lock_for(release: Release, needs: Mapping[str, Sequence[str]], cache: 
     if any(Requirement(line).name not in declared for line in requirements):
         raise PackageError("The device asked for a package that the new version does not require.")
     try:
-        lock = await index.resolve(requirements, cache, constraints=constraints + pins)
+        lock = await index.resolve(
+            requirements, cache, constraints=constraints + pins, check_extras=False
+        )
     except PackageError:
-        lock = await index.resolve(requirements, cache, constraints=constraints)
+        lock = await index.resolve(requirements, cache, constraints=constraints, check_extras=False)
     own = Package(PROJECT, release.version, (Wheel(release.file, release.sha256, release.url),))
     return Lock(packages=(own, *(each for each in lock.packages if each.name != PROJECT)))
 

@@ -122,7 +122,8 @@ class ConfinedNode(Supervisor, Pipeline):
     async def _stop(self) -> None:
         self._is_stopping = True
         try:
-            if self._is_open and (self._code.on_stop or "close" in self._text):
+            may_clean_up = self._code.on_stop or "close" in self._text or not self.is_limited
+            if self._is_open and may_clean_up:
                 with suppress(TimeoutError):
                     await asyncio.wait_for(self._request("stop").result(), STOP_S)
         finally:
@@ -206,6 +207,9 @@ class ConfinedNode(Supervisor, Pipeline):
     def _do_log(self, text: str, level: Any) -> None:
         self._inlet.used_bytes += LINE_BYTES
         self._ctx.log(str(text)[:MOST_CHARACTERS], level=_one_of(LogLevel, level, "info"))
+
+    def _do_print(self, text: str) -> None:
+        self._do_log(text, "info")
 
     def _do_status(self, fill: Any, shape: Any, text: str) -> None:
         self._inlet.used_bytes += LINE_BYTES

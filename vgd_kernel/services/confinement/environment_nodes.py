@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
 from vgd_kernel.model.code_paths import python_paths
 from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.python_environment import Installation
+from vgd_kernel.model.secrecy import redact
 from vgd_kernel.services.confinement.confined_node import ConfinedNode
 from vgd_kernel.services.confinement.objects import ColumnCodec, OuterCodec
 from vgd_kernel.system.process import describe_exit
@@ -52,6 +54,11 @@ class TrustedEnvironmentNode(ConfinedEnvironmentNode):
     def _opened(self) -> None:
         self._is_marked = True  # it is not shown as sandboxed
         super()._opened()
+
+    def _do_print(self, text: str) -> None:
+        super()._do_print(text)
+        with suppress(OSError, ValueError):  # a closed output must not end the node
+            print(redact(text), flush=True)  # noqa: T201 - as in a node without an environment
 
     def _do_display(self, bundle: Mapping[str, Any]) -> None:
         self._ctx.display(dict(bundle))

@@ -62,8 +62,8 @@ class Codec:
         self._unpack = self.unpacker().unpack
         self._borrow = borrow
 
-    def write(self, kind: int, job: int, value: dict[str, Any]) -> bytes:
-        """Return a frame.
+    def write(self, kind: int, job: int, value: dict[str, Any], prefix: str = "msg.") -> bytes:
+        """Return a frame; an error names a key of the value with ``prefix``.
 
         Raises:
             MessageError: A value cannot cross.
@@ -73,8 +73,9 @@ class Codec:
         except MessageError as error:
             if not error.property_path:
                 raise
+            path = error.property_path.replace("msg.", prefix, 1)
             raise MessageError(
-                f"{error.property_path} cannot be passed into or out of {self.place}: "
+                f"{path} cannot be passed into or out of {self.place}: "
                 f"{error.problem}. Convert it to {PORTABLE}, or delete it first."
             ) from None
         if len(parcel) == 1:

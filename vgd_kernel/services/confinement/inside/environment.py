@@ -7,6 +7,7 @@ import os
 import pkgutil
 import site
 import sys
+import traceback
 from collections.abc import Sequence
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
@@ -61,6 +62,20 @@ def activate(packages: str, modules: str, names: list[str], folder: str = "") ->
         site.addsitedir(packages)
 
 
+def mismatch_advice(error: BaseException) -> str:
+    """Return what to append to an error that arose in the import of an undeclared package."""
+    for frame, _ in traceback.walk_tb(error.__traceback__):
+        code = frame.f_code
+        is_installed = any(part.endswith("-packages") for part in Path(code.co_filename).parts)
+        if code.co_name == "<module>" and is_installed:
+            name = frame.f_globals["__name__"].partition(".")[0]
+            return (
+                f" ({name} comes from the machine, and may not work with the declared versions. "
+                "Add its package to the python environment node.)"
+            )
+    return ""
+
+
 def move_in(path: str, directory: str, former: dict[str, Any], variables: dict[str, str]) -> None:
     """Give a worker that is not confined the flow's folder, and the variables of its platform."""
     from vgd_kernel.engine.folder import RunFolder
@@ -75,4 +90,4 @@ def move_in(path: str, directory: str, former: dict[str, Any], variables: dict[s
         current.folder = folder
 
 
-__all__ = ("activate", "move_in")
+__all__ = ("activate", "mismatch_advice", "move_in")

@@ -7,6 +7,7 @@ one that overstepped, and none behind it has had effects.
 from __future__ import annotations
 
 import asyncio
+import atexit
 import importlib
 import inspect
 import os
@@ -27,7 +28,7 @@ from vgd_kernel.services.confinement.frames import (
     OUT_OF_MEMORY,
     READY,
 )
-from vgd_kernel.services.confinement.inside.environment import activate, move_in
+from vgd_kernel.services.confinement.inside.environment import activate, mismatch_advice, move_in
 from vgd_kernel.services.confinement.inside.failures import describe, is_out_of_memory, texts_of
 from vgd_kernel.services.confinement.inside.files import Files
 from vgd_kernel.services.confinement.inside.link import Link, current_job
@@ -122,7 +123,8 @@ class Jobs:
 
     def _describe(self, error: BaseException) -> dict[str, Any]:
         if self._is_trusted:
-            return texts_of(error)
+            texts = texts_of(error)
+            return texts | {"error": texts["error"] + mismatch_advice(error)}
         return describe(error, self._scratch, self._import_refusal)
 
     def _on_load(
@@ -148,6 +150,9 @@ class Jobs:
         if not trusted:
             sys.modules[FORMATTERS] = None  # type: ignore[assignment]  # so that its import fails
         inner = self._node = InnerNode(self._link, self._describe, folder=folder, **node)
+        if trusted:  # a forked process ends without running them
+            atexit._clear()
+            inner.on_close(atexit._run_exitfuncs)
 
         async def load_on_loop() -> None:
             inner.load()

@@ -57,10 +57,12 @@ class InnerNode:
         self._timers: dict[int, tuple[Callable[[], Any], bool]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
         self._closers: list[Callable[[], Any]] = []
+        self._stdout = _Printed(lambda text: link.tell("print", text=text))
+        self._stderr = _Printed(partial(self.log, level="warn"))
 
     def load(self) -> None:
         """Carry out the module's code and that for the start."""
-        sys.stdout, sys.stderr = _Printed(self, "info"), _Printed(self, "warn")
+        sys.stdout, sys.stderr = self._stdout, self._stderr
         ctx, where = cast("Context", self), self.name and f"<node {self.name}>"
         namespace, (compiled, on_start, on_stop) = names(ctx), self._code
         code = marshal.loads(compiled)  # noqa: S302 - it comes from the platform
@@ -73,10 +75,13 @@ class InnerNode:
 
     def settle(self) -> None:
         """Tell the platform what the code has changed in place."""
+        if self._stdout.line or self._stderr.line:
+            self._stdout.end_line()
+            self._stderr.end_line()
         if self._stores.is_used:
             self._stores.settle()
         if self.state is not None:
-            packed = self._link.codec.write(0, 0, {"state": self.state})
+            packed = self._link.codec.write(0, 0, {"state": self.state}, prefix="")
             if packed != self._state_sent:
                 self._state_sent = packed
                 self._link.tell("state", state=self.state)
@@ -194,17 +199,22 @@ class _Timer:
 class _Printed(io.TextIOBase):
     """Standard output: each line goes to the node's log."""
 
-    def __init__(self, node: InnerNode, level: str) -> None:
-        self._log = partial(node.log, level=level)
-        self._line = ""
+    def __init__(self, log: Callable[[str], None]) -> None:
+        self._log = log
+        self.line = ""
 
     def write(self, text: str) -> int:
         """Log what ends with a line break, or has become long."""
-        self._line += text
-        if text.endswith("\n") or len(self._line) > io.DEFAULT_BUFFER_SIZE:
-            line, self._line = self._line, ""
-            self._log(line.removesuffix("\n"))
+        self.line += text
+        if text.endswith("\n") or len(self.line) > io.DEFAULT_BUFFER_SIZE:
+            self.end_line()
         return len(text)
+
+    def end_line(self) -> None:
+        """Log what has been written since the last line."""
+        line, self.line = self.line, ""
+        if line:
+            self._log(line.removesuffix("\n"))
 
 
 def _as_lists(result: Any) -> Any:
