@@ -9,7 +9,7 @@ def test_a_silent_device_keeps_only_its_own_incidents_open():
 
     def look(**reading):
         devices = {"metered": {}, "healthy": {"nodes": {}}, "broken": reading}
-        copies = [CopyReading(id, is_instance=True, **each) for id, each in devices.items()]
+        copies = [CopyReading(id, device=id, **each) for id, each in devices.items()]
         return analysis.look(Observation({"f": FlowReading("f", 1, copies)}), 5.0)
 
     (key,) = look(has_failed=True).symptoms
@@ -18,3 +18,9 @@ def test_a_silent_device_keeps_only_its_own_incidents_open():
     repaired = look(nodes={})
     assert not repaired.symptoms
     assert not {key, key.subject} & repaired.unmeasured
+
+
+def test_a_failure_names_its_device():
+    copies = [CopyReading(f"f#{n}", device=f"m-{n}", has_failed=n > 0) for n in range(3)]
+    findings = Analysis().look(Observation({"f": FlowReading("f", 1, copies)}), 5.0)
+    assert "revision 1 failed to start on device m-1 and 1 more" in str(findings.symptoms)

@@ -55,6 +55,9 @@ def test_devices_that_were_not_reached_make_it_partial():
     finish_wave(upgrade, online)
     assert upgrade.state == "partial"
     assert upgrade.to_json()["counts"] == {"upgraded": 1, "current": 1, "skipped": 2, "offline": 1}
+    assert upgrade.to_json()["reason"] == (
+        "offline devices were left out: x. Run the upgrade again when they are online"
+    )
     assert "Version 1 cannot be upgraded remotely" in upgrade.devices["o"].reason
     assert "Upgrade its image" in upgrade.devices["p"].reason
 

@@ -33,7 +33,8 @@ lists its ``CAPABILITIES``, so a server can also use workers of the previous rel
   A stage is the deployment ``NAME.STAGE`` (`rollouts.stages`).
 - A part with ``each`` has one *instance* on every device of a group (`control.instances`), with
   `device_values` of its own. `rollouts.waves` releases a revision to them step by step,
-  `rollouts.wave_course` judges it, and `group_status` sums them up.
+  `rollouts.wave_course` judges it, and `group_status` sums them up. `worker.failing_nodes` finds
+  an instance whose messages all fail.
 - `bundling` fixes a revision's Python environment, and `control.preparing` lets the old revision
   run while that is built.
 - `nodes`: *fitness*, which sets the goals that a revision is judged by.
@@ -52,6 +53,7 @@ FEATURE = Feature(
         "copies",
         "errors",
         "gateway.declared",
+        "group_status",
         "hardware",
         "lease",
         "link",

@@ -103,11 +103,11 @@ class Analysis:
             memory.errors.begin_revision()
         silent = [copy for copy in flow.copies if copy.nodes is None]
         # some devices of a group are always offline or metered; they hide only their own symptoms
-        is_group_heard = any(copy.is_instance and copy.nodes is not None for copy in flow.copies)
-        if any(not (copy.is_instance and is_group_heard) for copy in silent):
+        is_group_heard = any(copy.device and copy.nodes is not None for copy in flow.copies)
+        if any(not (copy.device and is_group_heard) for copy in silent):
             self._findings.unmeasured.add(Subject(flow.name))
         memory.shown = {copy.id: memory.shown.get(copy.id, set()) for copy in silent}
-        self._findings.unmeasured.update(*(memory.shown[c.id] for c in silent if c.is_instance))
+        self._findings.unmeasured.update(*(memory.shown[c.id] for c in silent if c.device))
         for copy in flow.copies:
             for symptom in self._of_copy(flow, copy, seen, memory):
                 memory.shown.setdefault(copy.id, set()).add(symptom.key)
@@ -245,6 +245,9 @@ def _is_idle(copy: CopyReading, node: str) -> bool:
 def _failed(flow: FlowReading, copy: CopyReading) -> Symptom:
     # another start would end further workers, with all else that runs there
     what = "kept crashing its workers" if flow.ends_workers else "failed to start"
+    if copy.device:
+        others = {each.device for each in flow.copies if each.has_failed} - {"", copy.device}
+        what += f" on device {copy.device}" + (f" and {len(others)} more" if others else "")
     return Symptom(
         _key(flow, "failed"),
         f"revision {flow.revision} {what}",
@@ -287,8 +290,9 @@ def _fails(copy: CopyReading, node: str, failing: Failing) -> str:
     reading = copy.nodes[node]
     error = f" ({reading.error})" if reading.error else ""
     share = "all" if failing.is_total else _percent(failing.share)
+    where = f" on device {copy.device}" if copy.device else ""
     return (
-        f'node "{reading.label}" fails on {share} of its messages{error}, up from '
+        f'node "{reading.label}"{where} fails on {share} of its messages{error}, up from '
         f"{_percent(failing.share_before)}"
     )
 

@@ -161,7 +161,7 @@ class Monitor:
             copy.id,
             worker=card.name if card else "",
             has_failed=copy.phase == "failed",
-            is_instance=bool(copy.device),
+            device=copy.device,
             replicas=copy.part.placement.replicas if copy.part else 1,
             nodes=nodes,
             fullness=_fullness(snapshot, labels),

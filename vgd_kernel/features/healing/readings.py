@@ -93,7 +93,7 @@ class CopyReading:
         id: Of the copy.
         worker: Name of its worker; empty when it has none.
         has_failed: It is not started again.
-        is_instance: It belongs to one device of a group, so it is neither moved nor scaled.
+        device: Its device, if it is an instance in a group; that is neither moved nor scaled.
         replicas: Copies of its partition.
         nodes: By id.
         fullness: Waiting messages as a share of the limit, in the fullest tab.
@@ -107,7 +107,7 @@ class CopyReading:
     id: str
     worker: str = ""
     has_failed: bool = False
-    is_instance: bool = field(default=False, kw_only=True)
+    device: str = field(default="", kw_only=True)
     replicas: int = 1
     nodes: Mapping[str, NodeReading] | None = None
     fullness: float | None = None

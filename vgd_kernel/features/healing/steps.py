@@ -53,7 +53,7 @@ def move_copy(copy: CopyReading, seen: Observation, *, only_at_ease: bool = True
         if worker.name != copy.worker and worker.load is not None
     }
     to = min(loads, key=loads.__getitem__, default=None)
-    if copy.is_instance:
+    if copy.device:
         return None
     if not copy.worker or to is None or (only_at_ease and loads[to] + copy.busy_cores > AT_EASE):
         return None
@@ -65,7 +65,7 @@ def move_copy(copy: CopyReading, seen: Observation, *, only_at_ease: bool = True
 
 def scale(copy: CopyReading, seen: Observation) -> Step | None:
     """Run one more copy. Each has its own sources and contexts: safe where there are several."""
-    if copy.is_instance or copy.replicas >= MOST_REPLICAS:
+    if copy.device or copy.replicas >= MOST_REPLICAS:
         return None
     partition, count = partition_of(copy.id), copy.replicas
     return Step(

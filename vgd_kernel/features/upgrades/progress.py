@@ -8,6 +8,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel
 
+from vgd_kernel.features.deployments.group_status import listed
 from vgd_kernel.features.deployments.rollouts.waves import DeviceHealth, Waves
 from vgd_kernel.features.upgrades.eligibility import OWN_WORKER, why_skipped
 from vgd_kernel.features.upgrades.release import Release
@@ -97,7 +98,7 @@ class Upgrade(BaseModel):
         device.offline_s = 0.0 if card else device.offline_s + passed_s
         if device.state in ("waiting", "offline"):
             if card is None:
-                device.become("offline", "Run the upgrade again when it is online.")
+                device.become("offline", "Not upgraded. Run the upgrade again when it is online.")
             elif card.version == self.release.version:
                 device.become("current", "It already runs this version.")
             else:
@@ -130,13 +131,22 @@ class Upgrade(BaseModel):
         rest = (each for name, each in self.devices.items() if name not in done)
         return "completed" if all(each.reason == OWN_WORKER for each in rest) else "partial"
 
+    def _reason(self) -> str:
+        if self.state == "running":
+            return self.waves.reason or (self.waves.obstacle if self.may_proceed else "")
+        clauses = [self.waves.reason]
+        if offline := self.named("offline"):
+            advice = ". Run the upgrade again when they are online" * (self.state == "partial")
+            clauses.append(f"offline devices were left out: {listed(offline)}{advice}")
+        return "; ".join(filter(None, clauses))
+
     def to_json(self) -> dict[str, Any]:
         """Return it as the API shows it."""
         shown = {"state", "reason", "version", "wave"}
         return {
             **self.model_dump(include={"id", "owner", "created", "state"}),
             **self.release.model_dump(include={"version", "sha256"}),
-            "reason": self.waves.reason or (self.waves.obstacle if self.may_proceed else ""),
+            "reason": self._reason(),
             "wave": self.waves.number,
             "counts": dict(Counter(each.state for each in self.devices.values())),
             "devices": [

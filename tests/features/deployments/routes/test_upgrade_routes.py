@@ -3,6 +3,7 @@
 import json
 from importlib.metadata import version
 
+import pytest
 from waiting import until
 from wheels import wheel
 
@@ -44,3 +45,15 @@ async def test_an_upgrade_is_checked_recorded_and_audited(call, vgd, keeper, tmp
     assert await call("GET", "/upgrades/{id}", id=upgrade["id"]) == upgrade
     await call("POST", "/upgrades/{id}/cancel", id="latest", expect=409)
     assert upgrade["sha256"] in json.dumps(await call("GET", "/audit"))
+
+
+@pytest.fixture
+def all_other_roles(monkeypatch):
+    monkeypatch.setenv("VGD_DEFAULT_ROLES", ",".join(ROLES.keys() - {"admin"}))
+
+
+async def test_other_roles_can_only_view_upgrades(all_other_roles, call):
+    started = await call("POST", "/upgrades", body={"version": "9", "all": True}, expect=403)
+    canceled = await call("POST", "/upgrades/{id}/cancel", id="latest", expect=403)
+    assert all("servers:change" in each["message"] for each in (started, canceled))
+    assert await call("GET", "/upgrades") == {"upgrades": []}
