@@ -1087,7 +1087,7 @@ paths:
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
     patch:
-      summary: Change the values of some devices in a new revision. Only those devices restart.
+      summary: Change the values of some devices in a new revision, or in both revisions of a rollout. Only those devices restart.
       operationId: setDeviceValues
       x-permission: deployments:change
       requestBody:

@@ -8,7 +8,10 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import httpx
 import pytest
 
+from vgd_kernel.features.deployments.notebook import base_deployment
+from vgd_kernel.features.deployments.notebook.deployment import Deployment
 from vgd_kernel.model.errors import ServerError
+from vgd_kernel.model.python_environment import BUILDING
 from vgd_kernel.services.client import Client
 
 
@@ -106,6 +109,23 @@ def test_settling_ends_when_the_deployment_has_failed():
     )
     assert client.settle("f", timeout_s=60)["state"] == "failed"
     assert len(server.seen) == 3
+
+
+def test_waiting_outlasts_the_old_failure_while_an_environment_is_built(monkeypatch, caplog):
+    progress = f"revision 2 is {BUILDING}"
+    building, running = (
+        (200, {"state": "running", "partitions": [], "condition": {"state": state, "reason": why}})
+        for state, why in (("degraded", f"No module named 'gauge'; {progress}"), ("running", ""))
+    )
+    client, _ = client_of(building, (200, {"logs": [{}], "next": 1}), running)
+    notes = []
+    assert (client.settle("f", note=notes.append), notes) == (running[1], [progress])
+
+    workers = 200, {"workers": [{}]}
+    client, server = client_of(workers, building, workers, running)
+    monkeypatch.setattr(base_deployment, "connect", lambda **_: client)
+    Deployment("f").wait()
+    assert (len(server.seen), "gauge" in caplog.text) == (4, False)
 
 
 def test_waiting_for_a_run_ends_with_the_run():

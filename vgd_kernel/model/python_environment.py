@@ -80,6 +80,11 @@ def installation_of(ctx: Context) -> Installation | None:
     return None if installation is UNDECLARED else installation
 
 
+def build_progress(reason: str) -> str:
+    """Return the clause of a deployment's reason that reports a build; empty without one."""
+    return next((clause for clause in reason.split("; ") if BUILDING in clause), "")
+
+
 __all__ = (
     "BUILDING",
     "ENVIRONMENT_TYPE",
@@ -87,6 +92,7 @@ __all__ = (
     "Entries",
     "Installation",
     "PythonEnvironments",
+    "build_progress",
     "declarations",
     "installation_of",
     "python_sources",

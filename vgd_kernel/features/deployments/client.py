@@ -15,7 +15,7 @@ from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Roll
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.faults import SOURCES_S, shown
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.python_environment import BUILDING, ENVIRONMENT_TYPE
+from vgd_kernel.model.python_environment import ENVIRONMENT_TYPE, build_progress
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
@@ -201,6 +201,7 @@ class DeploymentCalls(BaseClient):
         """Change variables and secrets, by device name, in a new revision that applies at once.
 
         Values that are not named are unchanged. None removes a value, or all of a device.
+        During a rollout, both of its revisions are changed instead.
         """
         body = _by_device(environment=environment, secrets=secrets)
         return self._call("PATCH", url_path("deployments", name, "devices"), json=body)
@@ -238,11 +239,13 @@ class DeploymentCalls(BaseClient):
             runs = found["state"] == "running"
             if runs and not is_extended:
                 deadline, is_extended = max(deadline, time.monotonic() + SOURCES_S), True
-            if timeout_s > 0 and BUILDING in shown(found).get("reason", ""):
+            building = build_progress(shown(found).get("reason", ""))
+            if timeout_s > 0 and building:
                 deadline = max(deadline, time.monotonic() + SOURCES_S)
-                note(shown(found)["reason"])
+                note(building)
             left_s = deadline - time.monotonic()
-            if shown(found)["state"] not in ("starting", "waiting") or left_s <= 0:
+            # during a build, the state is still that of the previous revision
+            if not (building or shown(found)["state"] in ("starting", "waiting")) or left_s <= 0:
                 return found
             # every change of state is a line of the log; a source that is ready is none
             after = self.logs(name, after=after, wait_s=min(0.1 if runs else 1.0, left_s))["next"]

@@ -43,13 +43,13 @@ class DeviceValues:
     def of(self, device: str) -> dict[str, str]:
         """Return all variables of one device."""
         own = {**self.environment.get(device, {}), **self.secrets.get(device, {})}
-        return {DEVICE_NAME: device, **own}
+        return {**own, DEVICE_NAME: device}
 
     def changed(self, environment: Changes | None, secrets: Changes | None) -> DeviceValues:
         """Return these values with some changes.
 
         Raises:
-            FlowError: A name is empty, or is both a variable and a secret.
+            FlowError: A name is empty or reserved, or is both a variable and a secret.
         """
         after = DeviceValues(_merged(self.environment, environment), _merged(self.secrets, secrets))
         for device, own in after.secrets.items():
@@ -97,6 +97,11 @@ def _merged(before: ByDevice, changes: Changes | None) -> ByDevice:
     for device, own in (changes or {}).items():
         if not all(name.strip() for name in (device, *(own or ()))):
             raise FlowError("A device or variable name is empty. Enter a name for each value.")
+        if own and own.get(DEVICE_NAME) is not None:
+            raise FlowError(
+                f"{DEVICE_NAME} is always the name of the device, so it cannot be set for "
+                f'"{device}". Use another variable.'
+            )
         values = {} if own is None else {**after.get(device, {}), **own}
         after[device] = {name: value for name, value in values.items() if value is not None}
     return {device: own for device, own in after.items() if own}

@@ -387,8 +387,10 @@ class Deployments:
     ) -> dict[str, Any]:
         """Add a revision that differs only in the values of some devices; only those restart.
 
+        During a rollout, both of its revisions get the values instead.
+
         Raises:
-            DeploymentStateError: A rollout is in progress, or the deployment is stopped.
+            DeploymentStateError: The deployment is stopped, or a device cannot restart mid-rollout.
             FlowError: It has no group, or the changes are invalid.
         """
         self._group(name)
@@ -396,7 +398,6 @@ class Deployments:
         if not (named := sorted({device for device, values in changes if values != {}})):
             raise FlowError("There is nothing to change. Specify a variable or a secret.")
         async with self.rollouts.changing(name):
-            self.rollouts.refuse_during(name)
             row = self._catalogue.get(name).row
             if row.desired != "running":
                 raise DeploymentStateError(
@@ -409,7 +410,14 @@ class Deployments:
                 last.origin.dated(last.created),
             )
             draft = replace(last, devices=devices, owner=owner, origin=origin)
-            await self.rollouts.add(draft, RolloutPlan(), text=f"New values for {listed(named)}.")
+            if staging := self._catalogue.stagings.get(name):
+                old = (await self.revision(name, staging.base)).devices
+                values = {staging.base: old.changed(environment, secrets), last.number: devices}
+                await self.rollouts.amend(name, values, named)
+            else:
+                self.rollouts.refuse_during(name)
+                text = f"New values for {listed(named)}."
+                await self.rollouts.add(draft, RolloutPlan(), text=text)
             changed = await self._changed(name)
             return self._with_warnings(name, changed, *self._value_warnings(draft, named))
 

@@ -165,6 +165,10 @@ async def test_a_worse_revision_is_rolled_back_in_the_first_wave(fleet, monkeypa
     verdict = await fleet.ended()
     assert "rolled back after reaching 1 of 3 devices" in verdict
     assert why in verdict
+    checks = fleet.service.rollouts.history("f")["revisions"][1]["checks"]
+    assert [each for each in checks if each["verdict"] == "worse" and each["text"] in verdict]
+    if fault == "1 / 0":
+        assert checks[1]["text"].startswith("errors (excluding a): ")
     await fleet.sends(a="old", b="old", c="old")
     assert {name for name, value in fleet.payloads() if value == "bad"} <= {"a"}
 
@@ -219,6 +223,8 @@ async def test_what_cannot_work_is_refused_and_changes_nothing(fleet):
         (flow(), {"placement": Placement(), "device_secrets": {"a": {"K": "v"}}}, "no devices"),
         (flow(), {"placement": Placement(), "waves": {"duration_s": 1}}, "Waves require"),
         (flow(), {"waves": {"strategy": "canary"}}, "not available on a group"),
+        (flow(), {"device_environment": {"a": {"VGD_DEVICE_NAME": "b"}}}, "cannot be set"),
+        (flow(), {"device_secrets": {"a": {"VGD_DEVICE_NAME": "b"}}}, "cannot be set"),
         (flow(is_cut=True), {}, "changes the parts"),
         (to_devices, {}, "no single receiver"),
     ]:
@@ -227,3 +233,35 @@ async def test_what_cannot_work_is_refused_and_changes_nothing(fleet):
     with pytest.raises(FlowError, match="cannot be scaled"):
         await fleet.service.scale("f", "main", 2)
     assert fleet.status["revision"] == 1
+
+
+async def test_a_device_whose_messages_all_fail_is_failing_and_is_not_updated_first(fleet):
+    (switch := fleet.folder / "break-a").touch()
+    check = f"import os; assert not os.path.exists({str(switch)[:-1]!r} + name), 'no sensor'"
+    await fleet.deploy(flow(before=check))
+    await until(lambda: "healthy on 2 of 3 devices; 1 failing (a)" in fleet.status["reason"])
+    assert fleet.status["condition"]["state"] == "degraded"
+    assert "fails on every message (AssertionError: no sensor" in fleet.status["reason"]
+    await fleet.deploy(flow("'new'", check), {"duration_s": HOUR_S, "accept": ["latency"]})
+    await fleet.sends(b="new", c="old")
+    switch.unlink()
+    await until(lambda: fleet.status["devices"]["running"] == 3)
+
+
+@pytest.mark.parametrize("outcome", ["old", "new"])
+async def test_values_that_are_set_during_a_rollout_outlast_it(fleet, outcome):
+    old, new = (flow(f"'{each}' + env.get('N')[-1]") for each in ("old", "new"))
+    await fleet.deploy(old, environment={"N": "0"})
+    await fleet.sends(a="old0", b="old0", c="old0")
+    await fleet.deploy(new, {"duration_s": HOUR_S, "accept": ["latency"]})
+    await fleet.sends(a="new0")
+    await fleet.end_worker("c")
+    await until(lambda: [fleet.status["devices"][key] for key in ("running", "offline")] == [2, 1])
+    with pytest.raises(DeploymentStateError, match=r'"c" is offline .* nothing was changed'):
+        await fleet.service.set_device_values("f", {"c": {"N": "3"}}, None)
+    await fleet.service.set_device_values("f", {"a": {"N": "1"}}, {"b": {"N": "password-2"}})
+    await fleet.sends(a="new1", b="old2")
+    assert "password" not in (await fleet.service.revision("f", 1)).devices.to_text()
+    await fleet.service.end_rollout("f", keep=outcome == "new")
+    await fleet.ended()
+    await fleet.sends(a=f"{outcome}1", b=f"{outcome}2")

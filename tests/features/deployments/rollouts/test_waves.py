@@ -53,3 +53,14 @@ def test_devices_that_drop_out_together_are_awaited_for_a_while():
     for expected in ("running", "running", "passed"):
         waves.step(outage, 100)
         assert (waves.verdict, waves.released) == (expected, {"a"})
+
+
+@pytest.mark.parametrize("every_s", [1, 1.5, 3])
+def test_waves_take_exactly_their_soak_time_however_slow_the_looks_are(every_s):
+    waves, devices, total_s = Waves(soak_s=10), dict.fromkeys("abcde", HEALTHY), 0
+    waves.step(devices, 0)
+    while waves.verdict == "running":
+        passed_s = every_s + waves.delay_s(every_s)
+        waves.step(devices, passed_s)
+        total_s += passed_s
+    assert (waves.number, total_s) == (3, 30)

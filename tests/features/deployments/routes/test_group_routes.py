@@ -8,7 +8,7 @@ from functools import partial
 import rest_server
 
 from vgd_kernel import Flow
-from vgd_kernel.features.deployments.notebook import base_deployment, flow_methods
+from vgd_kernel.features.deployments.notebook import base_deployment, commands, flow_methods
 from vgd_kernel.services.client import Client
 
 NAME = "/deployments/{name}"
@@ -48,13 +48,21 @@ async def test_a_group_is_deployed_and_changed_on_every_surface(
 
     def from_python():
         with Client(place.url, place.token) as client:
-            for module in (base_deployment, flow_methods):
+            for module in (base_deployment, commands, flow_methods):
                 monkeypatch.setattr(module, "connect", lambda **_: client)
             deploy = partial(Flow.load(file).deploy, "meters", on="role=meter", each=True)
             assert deploy(rollout="at-once", device_secrets={"next": None}).rollout() is None
             deployment = deploy()
             assert deployment.rollout()["strategy"] == "waves"
             assert [device["name"] for device in deployment.devices()] == ["here"]
+            client.end_rollout("meters", keep=True)
+            magic = commands.DeploymentCommands({"meters": Flow.load(file)})
+            options = "--duration 3600 --on role=meter --bring-packages --when-alone here"
+            status = magic(f"deploy meters --name meters {options}").status()
+            assert status["rollout"]["strategy"] == "waves"
+            assert status["placement"].items() >= {("bring_packages", True), ("when_alone", "here")}
+            status = magic("deploy meters --name boxed --sandbox --on role=none").status()
+            assert status["sandbox"]["enabled"]
 
     await asyncio.to_thread(from_python)
     assert (await call("GET", NAME, name="meters"))["devices"]["total"] == 1

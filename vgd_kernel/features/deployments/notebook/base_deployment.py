@@ -25,7 +25,7 @@ from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError
 from vgd_kernel.model.faults import shown
-from vgd_kernel.model.python_environment import BUILDING
+from vgd_kernel.model.python_environment import build_progress
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.serialise import from_jsonable, to_jsonable
 from vgd_kernel.model.times import Duration, to_seconds
@@ -130,8 +130,9 @@ class BaseDeployment(ExtendedRun):
                 state = status["state"]
                 states = [shown(part)["state"] for part in status["partitions"]]
                 text = state
-                if BUILDING in status["reason"]:
-                    text, deadline = status["reason"], time.monotonic() + timeout_s
+                if building := build_progress(status["reason"]):
+                    state = "starting"  # a failure would be that of the previous revision
+                    text, deadline = building, time.monotonic() + timeout_s
                 show(states.count("running"), of=len(states), text=text)
                 workers &= WORKERS_START not in status["reason"]
                 if state != "starting" and (state != "waiting" or workers):

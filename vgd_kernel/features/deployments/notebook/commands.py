@@ -10,7 +10,9 @@ import argparse
 from typing import Any
 
 from vgd_kernel.cli import remote
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.commands import Commands
+from vgd_kernel.notebook.server import connect
 
 
 class DeploymentCommands(Commands):
@@ -21,18 +23,27 @@ class DeploymentCommands(Commands):
     def _deploy(self, arguments: argparse.Namespace) -> Any:
         """Deploy a flow and return the deployment."""
         from vgd_kernel.cli.pairs import read_pair, read_pairs
+        from vgd_kernel.cli.sandbox import grants_of
         from vgd_kernel.features.deployments.cli.group import read_device_values
-        from vgd_kernel.features.deployments.cli.rollout import plan_of
+        from vgd_kernel.features.deployments.cli.rollout import plan_of, runs_on_group
 
-        return self._flow(arguments.file).deploy(
-            arguments.name or None,
+        if arguments.bring:
+            raise FlowError("--bring needs a flow file. Run `vgd deploy` in a terminal.")
+        flow = self._flow(arguments.file)
+        name = arguments.name or flow.name
+        return flow.deploy(
+            name,
             on=read_pairs(arguments.on) or None,
             replicas=arguments.replicas,
             each=arguments.each,
             environment=dict(map(read_pair, arguments.env)) or None,
             device_environment=read_device_values(arguments.device_env),
             device_secrets=read_device_values(arguments.device_secrets),
-            rollout=plan_of(arguments),
+            rollout=plan_of(arguments, lambda: runs_on_group(connect(space=arguments.space), name)),
+            bring_packages=arguments.bring_packages or None,
+            when_alone=arguments.when_alone,
+            sandbox=arguments.sandbox,
+            grants=grants_of(arguments) or None,
             strict=arguments.strict,
             kind=arguments.kind,
             space=arguments.space,

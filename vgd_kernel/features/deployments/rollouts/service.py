@@ -12,14 +12,17 @@ import logging
 import sqlite3
 import time
 from collections import Counter
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.control.catalogue import Catalogue
 from vgd_kernel.features.deployments.control.journals import JournalBook
+from vgd_kernel.features.deployments.control.machine_events import Restart
 from vgd_kernel.features.deployments.copies import Item, copy_id, is_canary, partition_of
+from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.group_status import listed
 from vgd_kernel.features.deployments.rollouts.behavior import Behavior
 from vgd_kernel.features.deployments.rollouts.course import Course
 from vgd_kernel.features.deployments.rollouts.ends import ends_of
@@ -54,6 +57,9 @@ BASELINE_S = 2.0
 
 LONGEST_STEP_S = 5.0
 """Of a longer pause between two looks only so much counts: nobody was judging."""
+
+TIMER_SLACK_S = 0.02
+"""A timer may fire this much too early."""
 
 WRITE_COURSE_EVERY_S = 10.0
 """So much of a rollout's evidence may be lost with a server; no decision is."""
@@ -368,6 +374,34 @@ class Rollouts:
         if outcome.course is not None and outcome.course.note:
             self._note(name, outcome.course.note, "warn")
 
+    async def amend(
+        self, name: str, by_revision: Mapping[int, DeviceValues], devices: Sequence[str]
+    ) -> None:
+        """Change values in the revisions of a rollout, and restart the devices; as in `add`.
+
+        Raises:
+            DeploymentStateError: One is offline or starting. It would miss the change, since the
+                number of its revision stays the same.
+        """
+
+        def restartable(consequence: str) -> list[str]:
+            item = self._controller.machine.items[name]
+            copies = [copy for copy in item.wanted() if copy.device in devices]
+            if busy := [copy.device for copy in copies if copy.phase not in ("running", "failed")]:
+                raise DeploymentStateError(
+                    f'Device "{busy[0]}" is offline or starting in a rollout, so {consequence}. '
+                    "Set the values again when it is running, or after the rollout."
+                )
+            return [copy.id for copy in copies]
+
+        restartable("nothing was changed")
+        await asyncio.to_thread(
+            self._store[DeploymentTable].replace_device_values, name, by_revision
+        )
+        ids = restartable("the values were saved but not applied")
+        await asyncio.gather(*(self._controller.post(Restart(id)).wait() for id in ids))
+        self._note(name, f"New values for {listed(devices)}, in both revisions of the rollout.")
+
     def _has_devices(self, name: str) -> bool:
         """Tell whether devices of a group run a deployment, be it offline."""
         item = self._controller.machine.items.get(name)
@@ -491,6 +525,11 @@ class Rollouts:
             if outcome.course is None:
                 await self._examine(outcome)
                 return
+            if isinstance(outcome.course, WaveCourse):
+                passed_s = time.monotonic() - followed.looked_s
+                delay_s = outcome.course.waves.delay_s(passed_s)
+                if delay_s and passed_s + delay_s < LONGEST_STEP_S:
+                    await asyncio.sleep(delay_s + TIMER_SLACK_S)
             async with followed.lock:
                 if self.outcome(outcome.flow) is outcome and outcome.course is not None:
                     await self._step(outcome, outcome.course)
@@ -526,7 +565,7 @@ class Rollouts:
     ) -> None:
         if before.held_for:
             return
-        followed, course = self._follow(item.name), before.model_copy(deep=True)
+        followed, course = self._follow(item.name), before.draft()
         readings, goals = followed.readings, followed.goals
         due, current = course.due(item, passed_s), set(course.waves.current)
         timed, others = await asyncio.gather(

@@ -23,7 +23,7 @@ from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Beha
 from vgd_kernel.features.deployments.rollouts.course import START_LIMIT_S, Course
 from vgd_kernel.features.deployments.rollouts.ends import End, ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
-from vgd_kernel.features.deployments.rollouts.judge import LEAST_EVENTS, Trial
+from vgd_kernel.features.deployments.rollouts.judge import LEAST_EVENTS, Check, Trial
 from vgd_kernel.features.deployments.rollouts.looking import LOSSES_IN_PLACE, left_out
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, span_text
 from vgd_kernel.features.deployments.rollouts.readings import PAST_S
@@ -98,6 +98,12 @@ class WaveCourse(Course):
         soaked_s = (waves.number - 1) * waves.soak_s + min(waves.soaked_s, waves.soak_s)
         return min(1.0, soaked_s / self.plan.duration_s) if soaked_s > 0 else 0.0
 
+    def draft(self) -> WaveCourse:
+        """Return a copy for the next look. It shares each device's counts, which never change."""
+        bare = self.model_copy(update={"before": {}, "after": {}})
+        counts = {"before": dict(self.before), "after": dict(self.after)}
+        return bare.model_copy(update=counts, deep=True)
+
     def on_trial(self, item: Item) -> list[Copy]:
         """Return the copies that run the new revision."""
         return [c for c in item.wanted() if c.phase == "running" and c.runs == item.revision]
@@ -147,6 +153,7 @@ class WaveCourse(Course):
             self.obstacle = self.waves.obstacle
             self.phase = "judging" if self.waves.number else "waiting"
             if self.waves.verdict == "failed":
+                self.checks.insert(0, self._failed_devices())
                 self._fail(self.waves.reason)
             elif self.waves.verdict == "passed":
                 unsure = self._saying("too little traffic", "no data")
@@ -166,19 +173,28 @@ class WaveCourse(Course):
                 latest[OLDER_WORKER] += "has_arrivals" not in answer
             self.after[id] = counts | ({"bytes": answer["bytes"]} if answer["bytes"] else {})
             trial.failures |= {node: text for node, text in answer["failures"].items() if text}
-        is_tolerating = False
+        excluded: set[str] = set()
         for id, counts in self.after.items():
             device = item.copies[id].device if id in item.copies else ""
             # a broken device counts once, against the failures that are allowed
             if device and (device in self.waves.failures or self._new_errors(id)):
-                is_tolerating |= device in self.waves.current
+                excluded.add(device)
             else:
                 trial.add(goals, self.before.get(id, {}), counts, 0.0)
         is_over = self.waves.soaked_s + passed_s >= self.waves.soak_s
         self.trial, self.checks = trial, trial.checks(goals, is_keyed=False, is_over=is_over)
-        if self.behavior is not None and not is_tolerating:
+        for check in self.checks if excluded else ():
+            scope = f"{check.name} (excluding {listed(sorted(excluded))})"
+            check.text = scope + check.text.removeprefix(check.name)
+        if self.behavior is not None and excluded.isdisjoint(self.waves.current):
             self.behavior.add(None, +latest, passed_s)
             self.checks += self.behavior.checks(self.plan.accept, is_keyed=False, is_over=is_over)
+
+    def _failed_devices(self) -> Check:
+        return Check(
+            name="failed devices", measure="errors", verdict="worse", old=None,
+            new=len(self.waves.failures), unit="", evidence=0.0, text=self.waves.reason,
+        )  # fmt: skip
 
     def _worse(self) -> str:
         goals = self.checks[: len(self.trial.comparisons)]

@@ -86,6 +86,14 @@ class Waves(BaseModel):
         """Return how many of so many devices have the change after each wave."""
         return sorted({math.ceil(devices * share / 100) for share in (*self.shares, 100)})
 
+    def delay_s(self, passed_s: float) -> float:
+        """Return how long to put off a look that comes ``passed_s`` after the last one.
+
+        The last look of a wave is moved to the end of its soak time; another would come too late.
+        """
+        left_s = self.soak_s - self.soaked_s - passed_s
+        return left_s if self.current and not self.obstacle and 0 < left_s < passed_s else 0.0
+
     def step(
         self, devices: Mapping[str, DeviceHealth], passed_s: float, *, may_advance: bool = True
     ) -> None:

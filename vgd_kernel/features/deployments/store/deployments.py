@@ -47,7 +47,8 @@ class Revision:
         created: Seconds since the epoch.
         strict: Nothing is started when anything is wrong.
         origin: Its source file and folder. Unlike the other fields, it changes when they move.
-        devices: The values of each device of a group; references once they are stored.
+        devices: The values of each device of a group; references once they are stored. They can
+            change while the revision takes part in a rollout.
     """
 
     deployment: str
@@ -170,10 +171,7 @@ class DeploymentTable:
         """Add a revision (the first one makes the deployment) and want it running."""
         origin = origin or Origin()
         flow, references = self._secretless(name, flow, environment)
-        values = devices or DeviceValues()
-        devices = self.secrets.take_in(_scope(name), lambda intake: values.mapped(intake.variables))
-        if devices != values:
-            wait_until_shared(self.secrets.folder)
+        devices = self._as_references(name, devices or DeviceValues())
         with self._database.transaction() as connection:
             row = connection.execute(
                 "SELECT max(number) FROM revision WHERE deployment = ?", (name,)
@@ -198,6 +196,21 @@ class DeploymentTable:
         return Revision(
             name, number, flow, placement, environment, owner, now, strict, origin, devices
         )
+
+    def _as_references(self, name: str, values: DeviceValues) -> DeviceValues:
+        stored = self.secrets.take_in(_scope(name), lambda intake: values.mapped(intake.variables))
+        if stored != values:
+            wait_until_shared(self.secrets.folder)
+        return stored
+
+    def replace_device_values(self, name: str, by_revision: Mapping[int, DeviceValues]) -> None:
+        """Replace the devices' values in some revisions."""
+        rows = [(self._as_references(name, v).to_text(), name, n) for n, v in by_revision.items()]
+        with self._database.transaction() as connection:
+            for row in rows:
+                connection.execute(
+                    "UPDATE revision SET devices = ? WHERE deployment = ? AND number = ?", row
+                )
 
     def change_origins(self, change: Callable[[Origin], Origin]) -> dict[str, list[int]]:
         """Apply a function to the origin of every revision.

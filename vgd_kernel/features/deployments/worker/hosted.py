@@ -11,8 +11,10 @@ from typing import Any, Self
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.live import FRAMES_PER_SECOND, LiveFrames
+from vgd_kernel.features.deployments.copies import FIRST_DEVICE, replica_of
 from vgd_kernel.features.deployments.states import HostedState
 from vgd_kernel.features.deployments.table_pieces import read_state
+from vgd_kernel.features.deployments.worker.failing_nodes import FailingNodes
 from vgd_kernel.features.deployments.worker.hosted_wires import HostedWires
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.recording import PushRecords, Recording
@@ -78,6 +80,7 @@ class HostedFlow:
             is_on_disk=(lambda: False) if saved is None else saved.is_current,
         )
         self._is_held = False
+        self._failing: FailingNodes | None = None
         self._watchers: dict[object, PushFrame] = {}
         self._frames: LiveFrames | None = None
         self._frame_handle: asyncio.TimerHandle | None = None
@@ -133,6 +136,8 @@ class HostedFlow:
     def _prepare(self, run: Run) -> None:
         run.custody.is_available = True
         self.inspection.prepare(run)
+        if replica_of(self.order.name) >= FIRST_DEVICE:  # a group's totals would hide one device
+            self._failing = FailingNodes(run)
         if self.wires is not None:
             self.wires.wires.prepare(run)
 
@@ -175,6 +180,8 @@ class HostedFlow:
             self.refused = str(error)
             self.order = replace(self.order, epoch=order.epoch, when_alone=order.when_alone)
         else:
+            if self._failing is not None and order.flow != self.order.flow:
+                self._failing.reset()
             self.order, self.document = order, document
             if self.wires is not None:
                 self.wires.take(order.wiring, self.run)
@@ -195,6 +202,9 @@ class HostedFlow:
     def faults(self) -> list[dict[str, Any]]:
         """Return the nodes that do not work as JSON, those that have failed first."""
         faults = [*self.run.faults(), *(self.wires.wires.faults() if self.wires else ())]
+        if self._failing is not None:
+            explained = {fault.node for fault in faults}
+            faults += [fault for fault in self._failing.faults() if fault.node not in explained]
         faults.sort(key=lambda fault: fault.kind == "starting")
         return [fault.to_json() for fault in faults[:MOST_FAULTS]]
 

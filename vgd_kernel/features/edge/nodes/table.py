@@ -36,8 +36,8 @@ class Table(Node):
 
     **On several workers**, tables of the same name and key converge within seconds whenever the
     workers reach each other in the mesh, also without a server (until 90 days after their
-    certificates have expired). Devices that dial out synchronize through the server. Each worker
-    may write while it is disconnected:
+    certificates have expired). Devices that dial out synchronize through the server. Kubernetes
+    pods do not synchronize. Each worker may write while it is disconnected:
 
     1. The last write to a column wins. Changes to different columns are merged. Writing a column's
        current value does not count as a change.

@@ -1,0 +1,90 @@
+"""Faults of nodes that have started, but fail on every message.
+
+A successful message costs nothing here: counters are compared at each heartbeat, in windows of at
+least `LEAST_MESSAGES`. A window stays open until further messages arrive, since errors may be late.
+"""
+
+from __future__ import annotations
+
+import operator
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from vgd_kernel.engine import Run
+from vgd_kernel.engine.errors import error_text
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.secrecy import redact
+
+LEAST_MESSAGES = 5
+
+FAILING_SHARE = 0.9
+"""The other messages of a window may still be in progress."""
+
+LONGEST_ERROR = 200
+
+_Counts = tuple[int, int, int]
+"""Messages received, messages sent, and uncaught errors."""
+
+
+@dataclass(slots=True)
+class _Window:
+    start: _Counts = (0, 0, 0)
+    end: _Counts = (0, 0, 0)
+    is_failing: bool = False
+
+    def extend(self, counts: _Counts) -> None:
+        if counts[0] > self.end[0] >= self.start[0] + LEAST_MESSAGES:
+            self.start = self.end
+        self.end = counts
+        received, sent, errors = map(operator.sub, counts, self.start)
+        if sent:
+            self.start, self.is_failing = counts, False
+        elif errors >= max(LEAST_MESSAGES, FAILING_SHARE * received):
+            self.is_failing = True
+        elif received >= LEAST_MESSAGES and errors < received / 2:
+            self.is_failing = False
+
+
+class FailingNodes:
+    """Those of one run. Errors that a catch node handles do not count."""
+
+    def __init__(self, run: Run) -> None:
+        """Listen to the errors of a run."""
+        self._run = run
+        self._errors: Counter[str] = Counter()
+        self._texts: dict[str, str] = {}
+        self._windows: dict[str, _Window] = {}
+        run.repairs.on_error(self._count)
+
+    def _count(
+        self, node: str, author: str, error: str | BaseException, msg: Message, is_caught: bool
+    ) -> None:
+        if is_caught:
+            return
+        self._errors[author] += 1
+        window = self._windows.get(author)
+        if window is None or not window.is_failing:  # a changed fault would be announced again
+            self._texts[author] = error_text(error)
+
+    def _counts(self) -> Iterator[tuple[str, _Counts]]:
+        for id, counters in self._run.counters().items():
+            yield id, (counters.received, sum(counters.sent), self._errors[id])
+
+    def reset(self) -> None:
+        """Start over, because the flow has changed."""
+        self._windows = {id: _Window(counts, counts) for id, counts in self._counts()}
+
+    def faults(self) -> Iterator[Fault]:
+        """Yield a fault for each node that is failing now."""
+        for id, counts in self._counts():
+            window = self._windows.setdefault(id, _Window())
+            window.extend(counts)
+            if window.is_failing and (plan := self._run.plan_of(id)):
+                error = redact(self._texts[id]).partition("\n")[0][:LONGEST_ERROR]
+                cause = f"it fails on every message ({error})"
+                yield Fault(id, plan.type, plan.name, "interrupted", cause)
+
+
+__all__ = ("FailingNodes",)
