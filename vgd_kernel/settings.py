@@ -7,8 +7,6 @@ the key ``name`` of ``vgd.toml`` in the server's folder; the environment wins.
 from __future__ import annotations
 
 import os
-import sys
-import time
 import tomllib
 from collections.abc import Mapping
 from functools import cache
@@ -32,6 +30,7 @@ from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.config import StoreSettings
 from vgd_kernel.services.telemetry.config import TelemetrySettings
+from vgd_kernel.system.host import reload_time_zone, state_home
 
 FILE = "vgd.toml"
 
@@ -240,12 +239,7 @@ def identity_folder(settings: Settings) -> Path:
 
 def user_state_folder() -> Path:
     """Return the folder below which this user's state is kept by default."""
-    if sys.platform == "win32":
-        return Path(os.environ.get("LOCALAPPDATA", Path.home())) / "visualgriddev"
-    if sys.platform == "darwin":
-        return Path.home() / "Library" / "Application Support" / "visualgriddev"
-    base = os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state"
-    return Path(base) / "visualgriddev"
+    return state_home(os.environ) / "visualgriddev"
 
 
 def whole_environment() -> dict[str, str]:
@@ -294,8 +288,8 @@ def change_environment(changes: Mapping[str, str | None]) -> None:
             os.environ.pop(name, None)
         else:
             os.environ[name] = os.fsdecode(value.encode(errors="replace"))  # in any locale
-    if "TZ" in changes and sys.platform != "win32":
-        time.tzset()
+    if "TZ" in changes:
+        reload_time_zone()
 
 
 keep_moved_names(__name__)

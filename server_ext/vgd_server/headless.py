@@ -13,10 +13,12 @@ import sys
 import tempfile
 
 from vgd_kernel.services.headless import Order
+from vgd_kernel.system.host import use_utf8_streams
 
 
 def main() -> None:
     """Be the server until the owner ends."""
+    use_utf8_streams()
     gc.disable()  # until it listens: imports make little garbage, and looking for it takes a tenth
     # jsonschema would compile a grammar of internet addresses, 2 s of work, for a check that
     # nothing here has use for

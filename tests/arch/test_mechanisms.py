@@ -17,8 +17,7 @@ MECHANISMS = [
         ("confinement/file_requests.py",),  # it renames for confined code
     ),
     ("system.files.sync_folder", r"\bos\.fsync\(", ("audit/log.py",)),  # it appends
-    # the port pool locks single bytes, one per port
-    ("system.files.lock_file", r"\b(fcntl\.(flock|lockf)|msvcrt\.locking)\b", ("/ports.py",)),
+    ("system.files.lock_file", r"\b((fcntl|posix)\.(flock|lockf)|msvcrt\.locking)\b", ()),
     ("system.sqlite.connect", r"^[^\"\n]*\bsqlite3\.connect\((?!\":memory:)", ()),
     ("system.encodings", r"(from|import) (charset_normalizer|chardet)\b", ()),
     (

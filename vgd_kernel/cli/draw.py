@@ -30,7 +30,7 @@ def run(arguments: argparse.Namespace) -> int:
     tab = document.find(arguments.tab)["id"] if arguments.tab else ""
     svg = draw(document, types_for(document, flow_file(arguments.file)), tab=tab)
     if arguments.output:
-        Path(arguments.output).write_text(svg, encoding="utf-8")
+        Path(arguments.output).write_text(svg, encoding="utf-8", newline="\n")
     if arguments.json:
         print(json.dumps({"svg": arguments.output or svg}))
     elif not arguments.output:

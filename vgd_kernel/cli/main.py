@@ -29,6 +29,7 @@ from vgd_kernel.cli.remote import in_space, take_space
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
+from vgd_kernel.system.host import use_utf8_streams
 
 HEADINGS = {
     "common": "Common commands",
@@ -142,6 +143,8 @@ def report(error: VgdError, *, as_json: bool) -> None:
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run one subcommand and return the exit code."""
+    if argv is None:
+        use_utf8_streams()
     given = list(sys.argv[1:] if argv is None else argv)
     if given[:1] == ["help"]:
         given = [*given[1:], "--help"]

@@ -46,7 +46,7 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.output == "-":
         sys.stdout.write(text)
     else:
-        Path(arguments.output or arguments.ours).write_text(text, encoding="utf-8")
+        Path(arguments.output or arguments.ours).write_text(text, encoding="utf-8", newline="\n")
     open_conflicts = [] if arguments.favor else merged.conflicts
     for conflict in open_conflicts:
         told = json.dumps(conflict.to_json(), ensure_ascii=False) if arguments.json else conflict

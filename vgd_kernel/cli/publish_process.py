@@ -73,4 +73,4 @@ def _review_examples(types: Collection[str]) -> Iterator[Finding]:
 
 if __name__ == "__main__":
     findings = [asdict(finding) for finding in review(Path(sys.argv[1]))]
-    Path(sys.argv[2]).write_text(json.dumps(findings), "utf-8")
+    Path(sys.argv[2]).write_text(json.dumps(findings), "utf-8", newline="\n")

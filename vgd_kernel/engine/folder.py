@@ -33,11 +33,11 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Self, TypeVar, cast
 
-from vgd_kernel.engine import thread_directory
 from vgd_kernel.engine.folder_modules import FolderModules, refresh_shared
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.folders import NO_FOLDER, Access, CallableT, current
-from vgd_kernel.system import posix
+from vgd_kernel.system import posix, thread_directory
+from vgd_kernel.system.host import HAS_PROCFS
 
 ResultT = TypeVar("ResultT")
 
@@ -138,7 +138,7 @@ class RunFolder:
 
     def hold(self) -> None:
         """Keep track of the folders until `close`, so that a run survives ``mv`` in a shell."""
-        for place in (self.path, *self.former) if sys.platform == "linux" else ():
+        for place in (self.path, *self.former) if HAS_PROCFS else ():
             with contextlib.suppress(OSError):
                 self._descriptors[place] = os.open(place, posix.O_PATH | posix.O_DIRECTORY)
 

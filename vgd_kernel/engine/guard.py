@@ -28,6 +28,7 @@ from vgd_kernel.model.confinement import (
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.guard import Guard
+from vgd_kernel.system.paths import is_plain_name, may_be_inside
 
 OUTPUT_FOLDER = "output"
 
@@ -127,8 +128,10 @@ class PolicyGuard(Guard):
         if "\0" in name:
             return f"The sandbox refused to {verb} a path that contains a null character."
         real, folder = Path(os.path.realpath(name)), self.folder
+        if not all(map(is_plain_name, real.parts[1:])):
+            return f"The sandbox refused to {verb} {name[:500]}: it is not a regular file name."
         is_protected = _PLATFORM_FILES.fullmatch(real.name) or any(
-            real.is_relative_to(_real(each)) for each in self._site.protected
+            may_be_inside(real, _real(each)) for each in self._site.protected
         )
         if not is_protected and self._is_granted(real, write=write):
             return ""

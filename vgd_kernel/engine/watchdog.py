@@ -23,17 +23,16 @@ and one when a handler is interrupted, which may sleep or wait for a network.
 
 from __future__ import annotations
 
-import atexit
 import ctypes
 import operator
-import signal
-import sys
 import threading
 import time
 import weakref
 from collections.abc import Callable, Sized
 from itertools import compress
 from typing import Any
+
+from vgd_kernel.system.signals import signal_main_thread, start_cpu_ticks, stop_cpu_ticks
 
 _set_exception = ctypes.pythonapi.PyThreadState_SetAsyncExc
 _set_exception.argtypes = (ctypes.c_ulong, ctypes.py_object)
@@ -155,7 +154,7 @@ class _Watchdog:
         self._lock = threading.Lock()
         self._changed = threading.Event()
         self._thread: threading.Thread | None = None
-        self._main_thread: int | None = None
+        self._tick: int | None = None
         self.is_resting = False
         self._was_woken = False
 
@@ -170,24 +169,13 @@ class _Watchdog:
             if self._thread is None or not self._thread.is_alive():
                 self._thread = threading.Thread(target=self._run, name="vgd-watchdog", daemon=True)
                 self._thread.start()
-            if threading.current_thread() is threading.main_thread():
-                self._begin_signals()
-
-    def _begin_signals(self) -> None:
-        """Let signals come, unless somebody else uses them or the system has none (Windows)."""
-        if sys.platform == "win32" or self._main_thread is not None:
-            return
-        if signal.getsignal(signal.SIGVTALRM) is signal.SIG_DFL:
-            signal.signal(signal.SIGVTALRM, _have_a_turn)
-            atexit.register(signal.setitimer, signal.ITIMER_VIRTUAL, 0)  # the handler ends before
-        if signal.getsignal(signal.SIGVTALRM) is _have_a_turn:
-            signal.setitimer(signal.ITIMER_VIRTUAL, TURN_S, TURN_S)
-            self._main_thread = threading.get_ident()
+            if self._tick is None and threading.current_thread() is threading.main_thread():
+                self._tick = start_cpu_ticks(TURN_S)
 
     def reach_main_thread(self) -> None:
         """Let the main thread take its exception now, also out of a call that waits."""
-        if sys.platform != "win32" and self._main_thread is not None:
-            signal.pthread_kill(self._main_thread, signal.SIGVTALRM)
+        if (tick := self._tick) is not None:
+            signal_main_thread(tick)
 
     def remove(self, watch: Watch) -> None:
         with self._lock:
@@ -204,9 +192,9 @@ class _Watchdog:
             watches = list(self._watches)
             if not watches:
                 self._thread = None
-                if sys.platform != "win32" and self._main_thread is not None:
-                    signal.setitimer(signal.ITIMER_VIRTUAL, 0)
-                    self._main_thread = None
+                if self._tick is not None:
+                    stop_cpu_ticks()
+                    self._tick = None
                 return None
             self._changed.clear()
         now_s = time.monotonic()
@@ -219,10 +207,6 @@ class _Watchdog:
         self.is_resting = False
         shortest_s = min(watch.limit_s or LONGEST_LOOK_S for watch in watches)
         return min(LONGEST_LOOK_S, max(SHORTEST_LOOK_S, shortest_s / LOOKS_PER_LIMIT))
-
-
-def _have_a_turn(number: int, frame: object) -> None:
-    """Do nothing: before a function begins, other threads have a turn and exceptions are raised."""
 
 
 _watchdog = _Watchdog()

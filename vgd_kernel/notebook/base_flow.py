@@ -253,7 +253,9 @@ class BaseFlow(FlowDocument):
                 "to to_notebook()."
             )
         notebook = notebook_of(self._shareable(), self.name)
-        file.write_text(json.dumps(notebook, indent=1, ensure_ascii=False) + "\n", "utf-8")
+        file.write_text(
+            json.dumps(notebook, indent=1, ensure_ascii=False) + "\n", "utf-8", newline="\n"
+        )
         return file
 
     def to_snippet(self) -> str:

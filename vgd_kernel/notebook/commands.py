@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import argparse
-import shlex
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -17,6 +16,7 @@ from vgd_kernel.cli.main import main, make_parser
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.notebook.server import connect
+from vgd_kernel.system.paths import split_command
 
 STAYS = frozenset({"serve", "worker"})
 """Commands that go on until they are ended; a cell would never end."""
@@ -38,7 +38,7 @@ class Commands:
 
     def __call__(self, line: str) -> Any:
         """Carry out one line; errors are printed as the command line prints them."""
-        words = shlex.split(line) or ["--help"]
+        words = split_command(line) or ["--help"]
         own = getattr(self, f"_{words[0]}", None) if words[0].isidentifier() else None
         try:
             if own is not None and not {"-h", "--help", "--json"} & set(words):

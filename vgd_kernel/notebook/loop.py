@@ -9,8 +9,8 @@ from concurrent import futures
 from functools import cache
 from typing import Any, TypeVar
 
-from vgd_kernel.engine import thread_directory
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system import thread_directory
 
 ResultT = TypeVar("ResultT")
 

@@ -25,7 +25,7 @@ from typing import IO, Any, NamedTuple
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.telemetry.logs import about
-from vgd_kernel.system.process import PIPE, last_lines, wait_or_kill
+from vgd_kernel.system.process import BROKEN_PIPE, PIPE, describe_exit, last_lines, wait_or_kill
 from vgd_kernel.system.process import spawn as spawn_process
 from vgd_kernel.system.retry import backoff_s
 
@@ -125,9 +125,10 @@ class HeadlessServer:
         assert self._process.stdin is not None
         assert self._process.stdout is not None
         timer = threading.Timer(START_LIMIT_S, self._process.kill)
+        started_s = time.monotonic()
         timer.start()
         try:
-            with contextlib.suppress(BrokenPipeError):
+            with contextlib.suppress(BROKEN_PIPE):
                 self._process.stdin.write(json.dumps(asdict(order)).encode() + b"\n")
                 self._process.stdin.flush()
             place = self._listen()
@@ -135,8 +136,11 @@ class HeadlessServer:
             timer.cancel()
         if place is None:
             self._log.seek(0)  # Windows does not open a temporary file a second time
-            reason = last_lines(self._log.read()) or "no message"
+            reason = last_lines(self._log.read())
             self.close()
+            if time.monotonic() - started_s >= START_LIMIT_S:
+                reason = f"it took more than {START_LIMIT_S:g} s{reason and f' ({reason})'}"
+            reason = reason or f"it {describe_exit(self._process.returncode)}"
             raise ServerError(
                 f"The headless Jupyter server did not start on 127.0.0.1: {reason}. Check that "
                 "jupyter_server is installed."
@@ -182,7 +186,7 @@ class HeadlessServer:
         atexit.unregister(self.close)
         for pipe in (self._process.stdin, self._process.stdout):
             if pipe is not None:
-                with contextlib.suppress(BrokenPipeError):
+                with contextlib.suppress(BROKEN_PIPE):
                     pipe.close()
         wait_or_kill(self._process, STOP_LIMIT_S)
         with contextlib.suppress(FileNotFoundError):

@@ -5,8 +5,9 @@ from __future__ import annotations
 import contextlib
 import math
 import os
-import sys
 from collections.abc import Mapping
+
+from vgd_kernel.system import posix
 
 _TIGHT_BYTES = 5e9
 _M_ARENA_MAX = -8
@@ -20,12 +21,10 @@ _VARIABLES = {
 
 def address_limit_bytes() -> float:
     """Return the limit of each process; infinity if there is none."""
-    if sys.platform == "win32":
+    if not hasattr(posix, "getrlimit"):
         return math.inf
-    import resource
-
-    limit = resource.getrlimit(resource.RLIMIT_AS)[0]
-    return math.inf if limit == resource.RLIM_INFINITY else limit
+    limit = posix.getrlimit(posix.RLIMIT_AS)[0]
+    return math.inf if limit == posix.RLIM_INFINITY else limit
 
 
 def save_addresses(environment: Mapping[str, str]) -> None:

@@ -1,6 +1,6 @@
 """Atomic file replacement and advisory file locks.
 
-For a lock that must also hold on Windows, see `vgd_kernel.system.sqlite.lock`.
+Windows neither replaces, renames nor deletes a file that is open.
 """
 
 from __future__ import annotations
@@ -10,12 +10,26 @@ import errno
 import os
 import stat
 import sys
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import IO, Any, BinaryIO
 
+from vgd_kernel.system import posix
+
 DRAFT_SUFFIX = ".new"
 """Suffix of a temporary file that has not replaced its target yet."""
+
+CAN_MOVE_OPEN_FILES = sys.platform != "win32"
+"""Whether an open file, or the folder that has it, can be renamed or deleted."""
+
+BINARY: int = getattr(os, "O_BINARY", 0)
+"""Without this flag of `os.open`, Windows translates line ends and stops reading at Ctrl+Z."""
+
+_BUSY_ATTEMPTS, _BUSY_PAUSE_S = 100, 0.02
+
+_LOCKED_BYTE = 2**31 - 2
+"""Beyond the content, because others cannot read what is locked on Windows."""
 
 _SYNC_UNSUPPORTED = frozenset({errno.EINVAL, errno.ENOTSUP, errno.EBADF})
 """Errors of file systems that cannot sync a folder."""
@@ -75,7 +89,7 @@ def atomic_writer(
                 os.fsync(file.fileno())
         if before_replace is not None:
             before_replace()
-        draft.replace(path)
+        replace_file(draft, path)
     except BaseException:
         with contextlib.suppress(OSError):
             draft.unlink()
@@ -84,9 +98,27 @@ def atomic_writer(
         sync_folder(path.parent)
 
 
+def replace_file(source: Path, target: Path) -> None:
+    """Like `os.replace`; on Windows, wait two seconds for readers such as a virus scanner."""
+    for _ in range(0 if CAN_MOVE_OPEN_FILES else _BUSY_ATTEMPTS):
+        with contextlib.suppress(PermissionError):
+            source.replace(target)
+            return
+        time.sleep(_BUSY_PAUSE_S)
+    source.replace(target)
+
+
+def without_links(path: str, flags: int) -> int:
+    """Open a file, as an ``opener``; a link is refused, and a pipe does not block."""
+    if not hasattr(os, "O_NOFOLLOW") and Path(path).is_symlink():
+        raise OSError(errno.ELOOP, "It is a symbolic link", path)
+    flags |= BINARY | getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0)
+    return os.open(path, flags, 0o600)
+
+
 def _set_permissions(descriptor: int, mode: int, old: os.stat_result | None) -> None:
     """Set them by descriptor: the name could have been replaced by a link in the meantime."""
-    if sys.platform == "win32":
+    if not (hasattr(os, "fchown") and hasattr(os, "fchmod")):
         return
     if old is not None:
         for owner, group in ((-1, old.st_gid), (old.st_uid, -1)):  # the second needs root
@@ -139,16 +171,16 @@ def disk_bytes(status: os.stat_result) -> int:
 
 def read_at(descriptor: int, length: int, position: int) -> bytes:
     """Like `os.pread`; on Windows, no other thread may use the descriptor meanwhile."""
-    if sys.platform != "win32":
-        return os.pread(descriptor, length, position)
+    if hasattr(os, "pread"):
+        return bytes(os.pread(descriptor, length, position))
     with _positioned(descriptor, position):
         return os.read(descriptor, length)
 
 
 def write_at(descriptor: int, data: bytes, position: int) -> int:
     """Like `os.pwrite`; on Windows, no other thread may use the descriptor meanwhile."""
-    if sys.platform != "win32":
-        return os.pwrite(descriptor, data, position)
+    if hasattr(os, "pwrite"):
+        return int(os.pwrite(descriptor, data, position))
     with _positioned(descriptor, position):
         return os.write(descriptor, data)
 
@@ -188,8 +220,6 @@ def link_folder(source: Path, target: Path) -> None:
 def lock_file(file: IO[Any] | int, *, wait: bool = False, per_process: bool = False) -> bool:
     """Lock an open file until it is closed; return False if someone else holds the lock.
 
-    Windows has no such locks, so there it always succeeds and the last writer wins.
-
     Args:
         file: A file that is open for writing.
         wait: Block until the lock is free.
@@ -200,18 +230,60 @@ def lock_file(file: IO[Any] | int, *, wait: bool = False, per_process: bool = Fa
         OSError: The file system has no locks.
     """
     if sys.platform == "win32":
+        descriptor = file if isinstance(file, int) else file.fileno()
+        while not (is_locked := lock_byte(descriptor, _LOCKED_BYTE)) and wait:
+            time.sleep(_BUSY_PAUSE_S)
+        return is_locked
+    if not hasattr(posix, "flock"):  # a Python without fcntl has only locks per process
+        try:
+            descriptor = file if isinstance(file, int) else file.fileno()
+            os.lockf(descriptor, os.F_LOCK if wait else os.F_TLOCK, 0)
+        except BlockingIOError:
+            return False
         return True
-    import fcntl
-
     try:
-        (fcntl.lockf if per_process else fcntl.flock)(
-            file, fcntl.LOCK_EX if wait else fcntl.LOCK_EX | fcntl.LOCK_NB
+        (posix.lockf if per_process else posix.flock)(
+            file, posix.LOCK_EX if wait else posix.LOCK_EX | posix.LOCK_NB
         )
     except (BlockingIOError, PermissionError):
         if wait:
             raise
         return False
     return True
+
+
+def lock_byte(descriptor: int, position: int) -> bool:
+    """Lock one byte of a file until it is closed; return False if another process holds it."""
+    try:
+        if sys.platform == "win32":
+            import msvcrt
+
+            with _positioned(descriptor, position):
+                msvcrt.locking(descriptor, msvcrt.LK_NBLCK, 1)
+        else:
+            posix.lockf(descriptor, posix.LOCK_EX | posix.LOCK_NB, 1, position)
+    except (BlockingIOError, PermissionError):
+        return False
+    return True
+
+
+def delete_locked(path: Path, file: IO[Any]) -> None:
+    """Delete and close a locked file, without ever deleting it under its next holder."""
+    if CAN_MOVE_OPEN_FILES:
+        with file:
+            path.unlink(missing_ok=True)
+    else:
+        file.close()
+        with contextlib.suppress(PermissionError):  # someone else has opened it
+            path.unlink(missing_ok=True)
+
+
+def own_temporary_file(name: str) -> Path:
+    """Return a path that all processes of this user agree on."""
+    import tempfile
+
+    suffix = f"-{os.getuid()}" if hasattr(os, "getuid") else ""  # else the folder is the user's
+    return Path(tempfile.gettempdir(), name + suffix)
 
 
 @contextlib.contextmanager
@@ -229,18 +301,40 @@ def locked(path: Path) -> Iterator[None]:
 
 @contextlib.contextmanager
 def locked_folder(folder: Path) -> Iterator[None]:
-    """Create a folder and lock it without leaving a lock file, where the system supports that."""
+    """Create a folder and lock it without leaving a file in it, if its file system has locks."""
     folder.mkdir(parents=True, exist_ok=True)
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError):
-            descriptor = os.open(folder, os.O_RDONLY)
-            stack.callback(os.close, descriptor)
-            lock_file(descriptor, wait=True)
+            if sys.platform == "win32":  # it cannot open a folder
+                status = folder.stat()
+                name = f"vgd-locks/{status.st_dev:x}-{status.st_ino:x}"
+                stack.enter_context(locked(own_temporary_file(name)))
+            else:
+                descriptor = os.open(folder, os.O_RDONLY)
+                stack.callback(os.close, descriptor)
+                lock_file(descriptor, wait=True)
         yield
 
 
 __all__ = (
-    "DRAFT_SUFFIX", "atomic_writer", "disk_bytes", "link_folder", "lock_file", "locked",
-    "locked_folder", "read_at", "sync_folder", "sync_tree", "write_at", "write_private",
+    "BINARY",
+    "CAN_MOVE_OPEN_FILES",
+    "DRAFT_SUFFIX",
+    "atomic_writer",
+    "delete_locked",
+    "disk_bytes",
+    "link_folder",
+    "lock_byte",
+    "lock_file",
+    "locked",
+    "locked_folder",
+    "own_temporary_file",
+    "read_at",
+    "replace_file",
+    "sync_folder",
+    "sync_tree",
+    "without_links",
+    "write_at",
+    "write_private",
     "write_whole",
-)  # fmt: skip
+)

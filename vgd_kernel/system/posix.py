@@ -8,9 +8,12 @@ That is the sandbox, and what only root does. Such modules must still import on 
 from __future__ import annotations
 
 import sys
-from typing import Any
+from contextlib import suppress
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
 
-if sys.platform != "win32":
+if TYPE_CHECKING and sys.platform != "win32":
+    from fcntl import LOCK_EX, LOCK_NB, flock, ioctl, lockf
     from grp import getgrgid, getgrnam
     from os import (
         O_CLOEXEC,
@@ -27,13 +30,22 @@ if sys.platform != "win32":
         sysconf,
     )
     from pwd import getpwnam, getpwuid
-    from resource import RLIMIT_AS, RLIMIT_CORE, RLIMIT_DATA, RLIMIT_FSIZE, RLIMIT_NOFILE, setrlimit
-    from select import POLLIN, poll
+    from resource import (
+        RLIM_INFINITY,
+        RLIMIT_AS,
+        RLIMIT_CORE,
+        RLIMIT_DATA,
+        RLIMIT_FSIZE,
+        RLIMIT_NOFILE,
+        getrlimit,
+        setrlimit,
+    )
+    from select import POLLIN, POLLOUT, poll
     from signal import SIGSYS
     from socket import recv_fds, send_fds
 
-if sys.platform == "linux":
-    from os import O_PATH
+if TYPE_CHECKING and sys.platform == "linux":
+    from os import O_PATH, memfd_create
 else:
 
     def __getattr__(name: str) -> Any:
@@ -41,6 +53,8 @@ else:
 
 
 __all__ = (
+    "LOCK_EX",
+    "LOCK_NB",
     "O_CLOEXEC",
     "O_DIRECTORY",
     "O_NOCTTY",
@@ -48,21 +62,28 @@ __all__ = (
     "O_NONBLOCK",
     "O_PATH",
     "POLLIN",
+    "POLLOUT",
     "RLIMIT_AS",
     "RLIMIT_CORE",
     "RLIMIT_DATA",
     "RLIMIT_FSIZE",
     "RLIMIT_NOFILE",
+    "RLIM_INFINITY",
     "SIGSYS",
     "chown",
+    "flock",
     "fork",
     "getgrgid",
     "getgrnam",
     "getgrouplist",
     "getpwnam",
     "getpwuid",
+    "getrlimit",
     "getuid",
+    "ioctl",
     "lchown",
+    "lockf",
+    "memfd_create",
     "poll",
     "recv_fds",
     "register_at_fork",
@@ -70,3 +91,8 @@ __all__ = (
     "setrlimit",
     "sysconf",
 )
+
+for _name in ("fcntl", "grp", "os", "pwd", "resource", "select", "signal", "socket"):
+    with suppress(ImportError):
+        _module = import_module(_name)
+        globals().update({key: getattr(_module, key) for key in __all__ if hasattr(_module, key)})

@@ -31,6 +31,9 @@ if TYPE_CHECKING:
 
 Command = str | Sequence[str | os.PathLike[str]]
 
+BROKEN_PIPE: type[OSError] = OSError if sys.platform == "win32" else BrokenPipeError
+"""What a write raises when the reader is gone; Windows reports it as EINVAL."""
+
 _CHUNK_BYTES = 2**16
 
 
@@ -211,10 +214,15 @@ def wait_or_kill(child: subprocess.Popen[Any], grace_s: float) -> None:
 
 
 def kill_group(child: subprocess.Popen[Any]) -> None:
-    """Kill a process and the group that it leads, also after its exit. Windows has no groups."""
-    if sys.platform != "win32":
+    """Kill a process and the group that it leads, also after its exit.
+
+    Windows has no groups, so there it kills the descendants of a process that still runs.
+    """
+    if hasattr(os, "killpg"):
         with suppress(OSError):
             os.killpg(child.pid, KILL)
+    elif child.poll() is None:
+        kill_all(descendants(child.pid))
     with suppress(OSError):
         child.kill()
 
@@ -241,6 +249,27 @@ def signal_child(child: subprocess.Popen[Any], number: int) -> None:
     """Send a signal to a child unless it has exited; its handler also runs on Windows."""
     if child.poll() is None:
         send_signal(child.pid, number)
+
+
+def signal_program(child: subprocess.Popen[Any], name: str = "SIGTERM") -> None:
+    """Send a signal to any program. On Windows this kills it, with its descendants.
+
+    Raises:
+        KeyError: There is no such signal.
+    """
+    if sys.platform != "win32":
+        child.send_signal(signal.Signals[name])
+    elif name in ("SIGINT", "SIGKILL", "SIGQUIT", "SIGTERM"):  # those of Node.js
+        kill_group(child)
+    else:
+        raise KeyError(name)
+
+
+def start_time_s(process: psutil.Process) -> float:
+    """Return when a process started, on a scale that setting the clock does not shift."""
+    import psutil
+
+    return float(process.create_time() - (psutil.boot_time() if psutil.LINUX else 0.0))
 
 
 def runs(process: psutil.Process) -> bool:
@@ -387,6 +416,7 @@ def last_lines(output: bytes, count: int = 1) -> str:
 
 
 __all__ = (
+    "BROKEN_PIPE",
     "DEVNULL",
     "PIPE",
     "STDOUT",
@@ -407,8 +437,10 @@ __all__ = (
     "runs",
     "signal_child",
     "signal_name",
+    "signal_program",
     "spawn",
     "start",
+    "start_time_s",
     "venv_python",
     "wait_or_kill",
 )

@@ -11,6 +11,8 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 
+from vgd_kernel.system import posix
+
 
 class Selector(Protocol):
     """The methods of a selector event loop. The callbacks run on the loop."""
@@ -64,14 +66,24 @@ def wait_for_sockets(
     reading: socket.socket, writing: Sequence[socket.socket], timeout_s: float
 ) -> None:
     """Block until one socket is readable or any of the others is writable."""
-    if sys.platform == "win32":
+    if not hasattr(posix, "poll"):
         select.select([reading], writing, [], timeout_s)
         return
-    poll = select.poll()  # `select` refuses descriptors from 1024 on
+    poll = posix.poll()  # `select` refuses descriptors from 1024 on
     for end in writing:
-        poll.register(end, select.POLLOUT)
-    poll.register(reading, select.POLLIN | (select.POLLOUT if reading in writing else 0))
+        poll.register(end, posix.POLLOUT)
+    poll.register(reading, posix.POLLIN | (posix.POLLOUT if reading in writing else 0))
     poll.poll(timeout_s * 1000)
+
+
+def poller(end: socket.socket) -> Callable[[float], Sequence[object]]:
+    """Return a function that waits some milliseconds for data; its result is empty without any."""
+    if not hasattr(posix, "poll"):
+        return lambda timeout_ms: select.select([end], [], [], timeout_ms / 1000)[0]
+    poll = posix.poll()
+    poll.register(end, posix.POLLIN)
+    wait: Callable[[float], Sequence[object]] = poll.poll
+    return wait
 
 
 def wait_for_pipes(pipes: Sequence[int]) -> set[int]:
@@ -81,9 +93,11 @@ def wait_for_pipes(pipes: Sequence[int]) -> set[int]:
         while not (ready := set(filter(_is_readable, pipes))):
             time.sleep(pause_s := min(pause_s + 0.001, 0.05))
         return ready
-    poll = select.poll()
+    if not hasattr(posix, "poll"):
+        return set(select.select(pipes, [], [])[0])
+    poll = posix.poll()
     for pipe in pipes:
-        poll.register(pipe, select.POLLIN)
+        poll.register(pipe, posix.POLLIN)
     return {pipe for pipe, _ in poll.poll()}
 
 
@@ -107,4 +121,11 @@ if sys.platform == "win32":
             return True
 
 
-__all__ = ("Selector", "selector_of", "wait_for_end_of_input", "wait_for_pipes", "wait_for_sockets")
+__all__ = (
+    "Selector",
+    "poller",
+    "selector_of",
+    "wait_for_end_of_input",
+    "wait_for_pipes",
+    "wait_for_sockets",
+)

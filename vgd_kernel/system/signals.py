@@ -7,6 +7,7 @@ state. There, a process that handles a signal waits for a named event, which `se
 from __future__ import annotations
 
 import _thread
+import atexit
 import os
 import signal
 import sys
@@ -53,11 +54,11 @@ if sys.platform == "win32":
         """The programs of a virtual environment only start the interpreter, as their child."""
         import psutil  # type: ignore[import-untyped]  # it has no types
 
-        with suppress(psutil.Error):
+        with suppress(psutil.Error, OSError, IndexError):
             process = psutil.Process(pid)
-            if (Path(process.exe()).parent.parent / "pyvenv.cfg").exists():
+            if (Path(process.cmdline()[0]).parent.parent / "pyvenv.cfg").exists():
                 for child in process.children():
-                    if child.name().lower().startswith("python"):
+                    if Path(child.cmdline()[0]).name.lower().startswith("python"):
                         return _behind_launcher(child.pid)
         return pid
 
@@ -74,7 +75,7 @@ if sys.platform == "win32":
                 raise
 
 else:
-    INTERRUPT = signal.SIGUSR1
+    INTERRUPT = getattr(signal, "SIGUSR1", signal.SIGINT)
     """Raises `KeyboardInterrupt` in node code. SIGINT would also come from Ctrl+C in a terminal."""
 
     def _send(pid: int, number: int) -> None:
@@ -96,10 +97,46 @@ def handle_signal(number: int, handler: Callable[[int, FrameType | None], Any]) 
 
 def signal_main_thread(number: int) -> None:
     """Run a signal's handler in the main thread; on Windows, after its current system call."""
-    if sys.platform == "win32":
-        _thread.interrupt_main(signal.Signals(number))
-    else:
+    if hasattr(signal, "pthread_kill"):
         signal.pthread_kill(threading.main_thread().ident or 0, number)
+    else:
+        _thread.interrupt_main(signal.Signals(number))
+
+
+def treat_termination_as_interrupt() -> None:
+    """Raise `KeyboardInterrupt` at SIGTERM and when the terminal closes, unless that is ignored."""
+    for number in {signal.SIGTERM, getattr(signal, "SIGHUP", signal.SIGTERM)}:
+        if signal.getsignal(number) != signal.SIG_IGN:
+            handle_signal(number, signal.default_int_handler)
+
+
+def start_cpu_ticks(interval_s: float) -> int | None:
+    """Signal the main thread, which must be the caller, after each interval of CPU time.
+
+    Returns:
+        The signal; None if somebody else uses it or the system has none (Windows).
+    """
+    if sys.platform == "win32":
+        return None
+    if not (hasattr(signal, "setitimer") and hasattr(signal, "SIGVTALRM")):
+        return None
+    if signal.getsignal(signal.SIGVTALRM) is signal.SIG_DFL:
+        signal.signal(signal.SIGVTALRM, _have_a_turn)
+        atexit.register(stop_cpu_ticks)  # the handler ends before
+    if signal.getsignal(signal.SIGVTALRM) is not _have_a_turn:
+        return None
+    signal.setitimer(signal.ITIMER_VIRTUAL, interval_s, interval_s)
+    return signal.SIGVTALRM
+
+
+def stop_cpu_ticks() -> None:
+    """Undo a successful `start_cpu_ticks`."""
+    if sys.platform != "win32":
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+
+
+def _have_a_turn(number: int, frame: object) -> None:
+    """Do nothing: before a function begins, other threads have a turn and exceptions are raised."""
 
 
 def on_stop_request(stop: Callable[[], None]) -> None:
@@ -125,5 +162,13 @@ def on_stop_request(stop: Callable[[], None]) -> None:
 
 
 __all__ = (
-    "INTERRUPT", "KILL", "handle_signal", "on_stop_request", "send_signal", "signal_main_thread",
-)  # fmt: skip
+    "INTERRUPT",
+    "KILL",
+    "handle_signal",
+    "on_stop_request",
+    "send_signal",
+    "signal_main_thread",
+    "start_cpu_ticks",
+    "stop_cpu_ticks",
+    "treat_termination_as_interrupt",
+)

@@ -151,7 +151,9 @@ class Owners:
             self._due_s[space] = time.time() + TRY_AGAIN_S
             token = await self._make_token(space)
             if token:
-                with self._files[space].open("r+", encoding="ascii") as file:  # it stays theirs
+                with self._files[space].open(
+                    "r+", encoding="ascii", newline="\n"
+                ) as file:  # it stays theirs
                     file.write(token)
 
     async def _make_token(self, space: str) -> str:

@@ -51,7 +51,7 @@ class VGDExecution(ExecutionManager):  # type: ignore[misc]  # jupyter_scheduler
         finally:
             for format in job.output_formats:
                 text = _written(format, target, folder, outcome)
-                Path(self.staging_paths[format]).write_text(text, encoding="utf-8")
+                Path(self.staging_paths[format]).write_text(text, encoding="utf-8", newline="\n")
 
     def supported_features(self) -> dict[JobFeature, bool]:
         """Return which parts of the form mean something."""

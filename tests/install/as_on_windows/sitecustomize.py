@@ -1,7 +1,10 @@
 """Gives every Python process that has this folder on its path the restrictions of Windows."""
 
 import asyncio
+import fcntl
 import os
+import resource
+import select
 import signal
 import socket
 import subprocess
@@ -53,8 +56,6 @@ def only_for_libraries(module, *names):
         def __getattribute__(self, name):
             if name in names:
                 caller = sys._getframe(1).f_globals.get("__name__", "")
-                if caller == "vgd_kernel.system.posix":
-                    return unsupported
                 if caller.startswith("vgd_"):
                     raise AttributeError(name)
             return super().__getattribute__(name)
@@ -69,7 +70,21 @@ def refuse_descriptors(self, *arguments, _usual=subprocess.Popen.__init__, **opt
 
 asyncio.set_event_loop_policy(Policy())
 adapt_tornado()
-only_for_libraries(signal, "SIGKILL")
-only_for_libraries(os, "fork")
+only_for_libraries(signal, "SIGKILL", "SIGHUP", "SIGUSR1", "SIGVTALRM", "pthread_kill")
+only_for_libraries(
+    os,
+    "fork",
+    "register_at_fork",
+    "killpg",
+    "getuid",
+    "geteuid",
+    "fchown",
+    "pread",
+    "pwrite",
+    "O_NOFOLLOW",
+)
+only_for_libraries(fcntl, "flock", "lockf", "ioctl")
+only_for_libraries(resource, "getrlimit", "setrlimit")
+only_for_libraries(select, "poll")
 only_for_libraries(socket, "AF_UNIX")
 subprocess.Popen.__init__ = refuse_descriptors

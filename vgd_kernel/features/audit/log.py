@@ -21,7 +21,7 @@ from typing import Any, BinaryIO
 from vgd_kernel.features.audit.chain import Entry, link
 from vgd_kernel.features.audit.changes import Question, answer
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.system.files import locked, sync_folder
+from vgd_kernel.system.files import BINARY, locked, sync_folder
 
 FILE = "audit.jsonl"
 
@@ -102,7 +102,9 @@ class AuditLog:
         try:
             with locked(self._lock):
                 is_new = not self._file.exists()
-                descriptor = os.open(self._file, os.O_RDWR | os.O_APPEND | os.O_CREAT, 0o600)
+                descriptor = os.open(
+                    self._file, os.O_RDWR | os.O_APPEND | os.O_CREAT | BINARY, 0o600
+                )
                 with os.fdopen(descriptor, "a+b") as file:
                     line = json.dumps(link(fields, _last(file))) + "\n"
                     file.write(line.encode())

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sqlite3
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -15,6 +14,7 @@ from vgd_kernel.features.hub.spaces.home import FIRST_PERSON, Account, find_acco
 from vgd_kernel.features.hub.spaces.hub_note import HubNote
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.services.states.origin import name_of_state
+from vgd_kernel.system.host import is_root
 from vgd_kernel.system.sqlite import opened
 
 OF_ACCOUNT = frozenset({
@@ -157,11 +157,6 @@ def places_in_home(account: Account) -> Places:
     home = account.home.resolve()
     shared = home / STATE_IN_HOME
     return Places(home, shared / "servers" / name_of_state(home), shared, is_home=True)
-
-
-def is_root() -> bool:
-    """Tell whether this process may read and give away everybody's files."""
-    return hasattr(os, "geteuid") and os.geteuid() == 0
 
 
 def _spaces(note: HubNote) -> Iterator[tuple[str, Places]]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import tarfile
 import time
 import zlib
@@ -28,6 +27,7 @@ from vgd_kernel.features.backup.manifest import (
 )
 from vgd_kernel.features.backup.sealing import MAGIC, Unsealer
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.paths import is_plain_name
 
 MOST_MANIFEST_BYTES = 8 * 1024 * 1024
 """That of a hub with 10,000 people has 3 MB."""
@@ -91,7 +91,7 @@ class Archive:
             if member.name == END:
                 break
             part, *below = member.name.split("/")
-            if part not in parts or not all(map(_is_a_name, below)):
+            if part not in parts or not all(map(is_plain_name, below)):
                 raise BackupError(
                     f"{self.path} contains the path {member.name!r}, which points outside its "
                     "folders. It was not created by `vgd backup`. Do not use it."
@@ -212,12 +212,6 @@ def check_archive(archive: Archive) -> Summary:
         for _ in archive.blocks(member) if member.isreg() else ():
             pass
     return archive.summary()
-
-
-def _is_a_name(text: str) -> bool:
-    """Tell whether a text names an entry of a folder and nothing else, on this system."""
-    is_path_on_windows = os.name == "nt" and ("\\" in text or ":" in text)
-    return text not in ("", ".", "..") and "\0" not in text and not is_path_on_windows
 
 
 __all__ = ("Archive", "check_archive", "open_archive")

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
+from vgd_kernel.system.files import without_links
 from vgd_kernel.system.sqlite import opened
 
 SQLITE = b"SQLite format 3\x00"
@@ -107,8 +108,7 @@ def _of_database(path: Path, status: os.stat_result) -> Iterator[Snapshot]:
 
 def _open(path: Path) -> IO[bytes]:
     """Open without following a link, and without waiting for a pipe that has taken its place."""
-    flags = getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0) | getattr(os, "O_BINARY", 0)
-    return os.fdopen(os.open(path, os.O_RDONLY | flags), "rb")
+    return open(path, "rb", opener=without_links)
 
 
 def _has_changed(file: IO[bytes], before: os.stat_result) -> bool:

@@ -11,10 +11,11 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.community.installation import SCRIPTS, Installation
-from vgd_kernel.features.community.web import Relay, private_address
+from vgd_kernel.features.community.web import Relay
 from vgd_kernel.features.community.web_routes import WebRoutes
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.services.nodejs.process import Launch
+from vgd_kernel.system.sockets import private_address
 
 LOADING = 3
 """So many times the usual silence is allowed while packages load, which blocks Node.js."""

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.community.installation import SCRIPTS, Installation
-from vgd_kernel.features.community.web import Relay, private_address
+from vgd_kernel.features.community.web import Relay
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send
@@ -24,6 +24,7 @@ from vgd_kernel.services.network.routes import below
 from vgd_kernel.services.network.tunnel import refuse
 from vgd_kernel.services.nodejs.process import Launch, NodeProcess
 from vgd_kernel.system.process import Restarts
+from vgd_kernel.system.sockets import private_address
 from vgd_kernel.system.tasks import cancel_and_wait
 
 logger = logging.getLogger(__name__)

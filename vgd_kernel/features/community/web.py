@@ -10,12 +10,9 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
-import secrets
-import sys
 from collections import deque
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from pathlib import Path
 from typing import Any
 from urllib.parse import quote, unquote
 
@@ -27,6 +24,7 @@ from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.layers import NEXT, adding_headers
 from vgd_kernel.services.network.tunnel import MOST_IDLE, Streams, refuse
+from vgd_kernel.system.sockets import connect_privately
 
 ADMIN_S = 30.0
 """Longest wait for a route of a form; some scan a network."""
@@ -53,13 +51,6 @@ _OF_ONE_HOP = frozenset(
 _FRAMING = (b"content-length", b"transfer-encoding")
 
 Headers = list[tuple[bytes, bytes]]
-
-
-def private_address(folder: str, name: str) -> str:
-    """Return an address for a server of Node.js, in a folder that only this user can read."""
-    if sys.platform == "win32":
-        return rf"\\.\pipe\vgd-{name}-{secrets.token_hex(16)}"
-    return str(Path(folder, name))
 
 
 class Relay:
@@ -197,14 +188,7 @@ class Relay:
             if not reader.at_eof() and not writer.is_closing():
                 return reader, writer
             writer.close()
-        if sys.platform == "win32":
-            loop, reader = asyncio.get_running_loop(), asyncio.StreamReader()
-            protocol = asyncio.StreamReaderProtocol(reader)
-            if not isinstance(loop, asyncio.ProactorEventLoop):
-                raise OSError("On Windows, deploy or serve the flow to use this node's routes.")
-            transport, _ = await loop.create_pipe_connection(lambda: protocol, self._address)
-            return reader, asyncio.StreamWriter(transport, protocol, reader, loop)
-        return await asyncio.open_unix_connection(self._address)
+        return await connect_privately(self._address)
 
 
 class _Body:
@@ -332,4 +316,4 @@ def _changed(scope: Any, passed: bytes) -> Any:
     return {**scope, **paths, "headers": headers}
 
 
-__all__ = ("Relay", "private_address")
+__all__ = ("Relay",)

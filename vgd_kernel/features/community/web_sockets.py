@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import socket
-import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -16,6 +15,8 @@ from vgd_kernel.services.network.http_server import LARGEST_MESSAGE_BYTES
 from vgd_kernel.services.network.layers import TRANSPORT
 from vgd_kernel.services.nodejs.process import Launch
 from vgd_kernel.system import posix
+from vgd_kernel.system.host import CAN_PASS_SOCKETS
+from vgd_kernel.system.sockets import private_connector
 from vgd_kernel.system.tasks import cancel_and_wait
 
 
@@ -31,7 +32,7 @@ class Handover:
 
     def attach(self, launch: Launch) -> Launch:
         """Return the launch of a process with a new channel."""
-        if sys.platform == "win32":
+        if not CAN_PASS_SOCKETS:
             return launch
         self.close()
         own, far = socket.socketpair()
@@ -82,7 +83,6 @@ async def relay_socket(
     from yarl import URL
 
     path, query = (scope[key].decode("latin-1") for key in ("raw_path", "query_string"))
-    kind = aiohttp.NamedPipeConnector if sys.platform == "win32" else aiohttp.UnixConnector
     automatic = ("Accept", "Accept-Encoding", "User-Agent")
 
     async def inwards() -> None:
@@ -100,7 +100,9 @@ async def relay_socket(
             {"type": "websocket.close", "code": 1011 if code in (1005, 1006, 1015) else code}
         )
 
-    async with aiohttp.ClientSession(connector=kind(address), skip_auto_headers=automatic) as http:
+    async with aiohttp.ClientSession(
+        connector=private_connector(address), skip_auto_headers=automatic
+    ) as http:
         try:
             inner = await http.ws_connect(
                 URL.build(

@@ -12,12 +12,12 @@ import contextlib
 import itertools
 import mmap
 import os
-import sys
 import threading
 from pathlib import Path
 
 from vgd_kernel.system import posix
 from vgd_kernel.system.files import read_at
+from vgd_kernel.system.host import HAS_PROCFS
 
 SLOT_BYTES = 256
 SLOTS = 128
@@ -44,9 +44,9 @@ class Activity:
         self._slots = itertools.cycle(range(SLOT_BYTES, SLOTS * SLOT_BYTES, SLOT_BYTES))
         self._thread = threading.local()
         self._thread.offset = 0
-        if sys.platform == "linux":
-            with contextlib.suppress(OSError):
-                self._share(self._replace_file(key) if key else os.memfd_create(_NAME))
+        if HAS_PROCFS:
+            with contextlib.suppress(OSError, AttributeError):  # old C libraries have no memfd
+                self._share(self._replace_file(key) if key else posix.memfd_create(_NAME))
 
     def _replace_file(self, key: str) -> int:
         path = _SHARED_MEMORY / f"{_NAME}-{posix.getuid()}-{key}"

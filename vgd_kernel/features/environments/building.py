@@ -51,7 +51,7 @@ async def install(
             " ".join([str(package), *(f"--hash=sha256:{w.sha256}" for w in package.wheels)])
             for package in selected
         )
-        (folder / "requirements.txt").write_text("\n".join(lines), "utf-8")
+        (folder / "requirements.txt").write_text("\n".join(lines), "utf-8", newline="\n")
         await run_uv(
             "pip", "install", "--requirements", "requirements.txt", "--require-hashes",
             "--no-deps", "--only-binary", ":all:", *source, *options,

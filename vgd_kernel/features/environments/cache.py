@@ -27,7 +27,7 @@ from typing import Self
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.settings import Settings, secrets_folder
-from vgd_kernel.system.files import lock_file, locked, write_private
+from vgd_kernel.system.files import delete_locked, lock_file, locked, write_private
 
 DAY_S = 86400
 
@@ -137,8 +137,7 @@ class Cache:
         finally:
             for entry in entries:
                 self.touch(entry)
-            file.close()
-            record.unlink(missing_ok=True)
+            delete_locked(record, file)
 
     def clean(self, keep_days: float | None = None) -> int:
         """Delete what has not been used for some days, and return the number of environments."""
@@ -149,11 +148,11 @@ class Cache:
         with self.workspace() as trash, locked(self.folder / "lock"):
             used: set[str] = set()
             for record in self.folder.glob("users/*"):
-                with suppress(FileNotFoundError), record.open() as file:
+                with suppress(FileNotFoundError), record.open(encoding="ascii") as file:
                     names = file.read().split()
                     used.update(names)  # also by a process that has died, and may be restarted
                     if lock_file(file):
-                        record.unlink()
+                        delete_locked(record, file)
                     elif not names:
                         return 0
             for kind in ("packages", "files", "blobs", "work"):

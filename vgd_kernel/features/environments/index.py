@@ -66,8 +66,8 @@ async def resolve(
     options += ["--find-links", str(find_links)] if find_links else []
     options += [] if with_dependencies else ["--no-deps"]
     with cache.workspace() as folder:
-        (folder / "requirements.in").write_text("\n".join(requirements), "utf-8")
-        (folder / "constraints.in").write_text("\n".join(constraints), "utf-8")
+        (folder / "requirements.in").write_text("\n".join(requirements), "utf-8", newline="\n")
+        (folder / "constraints.in").write_text("\n".join(constraints), "utf-8", newline="\n")
         try:
             await run_uv(
                 "pip", "compile", "requirements.in", "--constraints", "constraints.in",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import sys
@@ -11,14 +10,10 @@ from pathlib import Path
 from vgd_kernel.features.hub.folder import new_password
 from vgd_kernel.features.hub.spaces.home import FIRST_PERSON, Account, find_account
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.host import is_root
 from vgd_kernel.system.process import run
 
 _NAME = re.compile(r"[a-z_][a-z0-9._-]{0,31}")
-
-
-def is_root() -> bool:
-    """Tell whether this process may become any account."""
-    return hasattr(os, "geteuid") and os.geteuid() == 0
 
 
 def spaces_account(name: str) -> Account:

@@ -85,7 +85,7 @@ class Calls:
             return
         with tempfile.TemporaryDirectory(prefix="vgd-approved-") as folder:
             copy = Path(folder, Path(job.target).name)
-            copy.write_text(text, "utf-8")
+            copy.write_text(text, "utf-8", newline="\n")
             yield copy
 
     def with_due_time(self, job: Job, run: JobRun) -> JobRun:
@@ -221,7 +221,7 @@ class Calls:
 
 def _log_approved(folder: Path, job: Job) -> None:
     folder.mkdir(parents=True, exist_ok=True)
-    with (folder / LOG).open("a", encoding="utf-8") as log:
+    with (folder / LOG).open("a", encoding="utf-8", newline="\n") as log:
         log.write(f"--- Running the approved revision: {job.target} has unapproved changes.\n")
 
 

@@ -93,7 +93,10 @@ class Notifier:
         """Report a problem to the job's owner, in the run's record and its log; empty: none."""
         if problem and notice.run.folder:
             log = self._root / notice.run.folder / LOG
-            with contextlib.suppress(OSError), log.open("a", encoding="utf-8") as file:
+            with (
+                contextlib.suppress(OSError),
+                log.open("a", encoding="utf-8", newline="\n") as file,
+            ):
                 file.write(f"--- notification to {notice.to}: {problem}\n")
         try:
             self._table.record_delivery(notice, problem)

@@ -5,7 +5,6 @@ Source of the switches: Chromium, ``headless/README.md`` and ``components/headle
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import tempfile
@@ -13,6 +12,7 @@ from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.libraries import is_image
+from vgd_kernel.system.host import is_root
 from vgd_kernel.system.process import TimeoutExpired, last_lines, run
 
 BROWSERS = (
@@ -74,9 +74,9 @@ def to_pdf(html: str, *, browser: str = "", timeout_s: float = 120) -> bytes:
     start = doctype.end() if (doctype := _DOCTYPE.match(html)) else 0
     with tempfile.TemporaryDirectory(prefix="vgd-pdf-", ignore_cleanup_errors=True) as folder:
         page, pdf = Path(folder, "page.html"), Path(folder, "page.pdf")
-        page.write_text(html[:start] + _POLICY + html[start:], "utf-8-sig", "replace")
+        page.write_text(html[:start] + _POLICY + html[start:], "utf-8-sig", "replace", newline="\n")
         command = [program, *_SWITCHES, f"--user-data-dir={folder}/profile"]
-        if hasattr(os, "geteuid") and os.geteuid() == 0:
+        if is_root():
             command.append("--no-sandbox")  # Chromium does not start as root with it
         output = _run([*command, f"--print-to-pdf={pdf}", page.as_uri()], timeout_s)
         if not pdf.exists():

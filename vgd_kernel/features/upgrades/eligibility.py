@@ -14,6 +14,7 @@ REFUSALS = {
     "no-upgrade:pod": "It runs in a Kubernetes pod. Upgrade its image instead.",
     "no-upgrade:hosted": "It was not started with `vgd worker`. Upgrade it on its machine.",
     "no-upgrade:ephemeral": "It has no data directory (--ephemeral). Upgrade it on its machine.",
+    "no-upgrade:windows": "It runs on Windows, so upgrade it with pip on its machine.",
 }
 """What a worker announces in place of `UPGRADE`."""
 

@@ -60,7 +60,7 @@ async def install(
 def _add_base(folder: Path, base: Base) -> None:
     site = Path(sysconfig.get_path("purelib", "venv", {"base": str(folder)}))
     lines = (f"import site; site.addsitedir({path!a})\n" for path in base.sites)
-    (site / "zz-vgd-base.pth").write_text("".join(lines), "ascii")
+    (site / "zz-vgd-base.pth").write_text("".join(lines), "ascii", newline="\n")
     for shared in _SHARED_DATA:
         for source in Path(base.prefix, shared).glob("*/"):
             if not (target := folder / shared / source.name).exists():

@@ -11,6 +11,7 @@ from vgd_kernel.features.upgrades.eligibility import REFUSALS, UPGRADE
 from vgd_kernel.features.upgrades.settings import UpgradeSettings
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.settings import read_settings
+from vgd_kernel.system.host import CAN_REPLACE_PROCESS
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.worker.endpoint import Endpoint
@@ -43,6 +44,8 @@ def _capability(options: WorkerOptions) -> str:
         return "no-upgrade:hosted"
     if restart.environment.get("KUBERNETES_SERVICE_HOST"):
         return "no-upgrade:pod"
+    if not CAN_REPLACE_PROCESS:
+        return "no-upgrade:windows"
     with suppress(PlatformError):  # unreadable settings allow nothing
         if read_settings(restart.folder, restart.environment)[UpgradeSettings].allow_upgrades:
             return UPGRADE if options.home else "no-upgrade:ephemeral"

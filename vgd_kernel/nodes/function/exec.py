@@ -32,7 +32,7 @@ from vgd_kernel.model.js.text import readable
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.typed import compile_input
 from vgd_kernel.model.well_formed import well_formed
-from vgd_kernel.system.process import PIPE, Process, signal_name, start
+from vgd_kernel.system.process import PIPE, Process, signal_name, signal_program, start
 
 _ARGUMENT = re.compile(r'(?:[^\s"]+|"[^"]*")+')
 
@@ -367,7 +367,7 @@ class Processes:
         """
         self._running[process.pid] = process
         try:
-            yield process.popen.terminate
+            yield lambda: signal_program(process.popen)
         finally:
             del self._running[process.pid]
             await process.stop(GRACE_S)
@@ -389,7 +389,8 @@ class Processes:
             found = self._running.get(pid)
         if found is None:
             return False
-        if wanted not in signal.Signals.__members__:
-            raise ExpressionError(f"Unknown signal: {wanted}")
-        found.popen.send_signal(signal.Signals[wanted])
+        try:
+            signal_program(found.popen, wanted)
+        except KeyError:
+            raise ExpressionError(f"Unknown signal: {wanted}") from None
         return True

@@ -13,6 +13,7 @@ from vgd_kernel.model.context import ContextStore
 from vgd_kernel.model.network import NetworkTimes
 from vgd_kernel.nodes.network._listening import keep_binding
 from vgd_kernel.nodes.network._tls import Tls
+from vgd_kernel.system.sockets import keep_alive
 
 QUICK_S = 0.02
 """Wait before connecting again when the other side closed in good order; Node-RED's."""
@@ -74,9 +75,7 @@ class Connection(asyncio.Protocol):
         self.peer = (peer[0], peer[1])
         plain = transport.get_extra_info("socket")
         if plain is not None:
-            plain.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-            if hasattr(socket, "TCP_KEEPIDLE"):
-                plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, KEEP_ALIVE_S)
+            keep_alive(plain, KEEP_ALIVE_S)
         self._listen_for_silence()
         self._opened(self)
 

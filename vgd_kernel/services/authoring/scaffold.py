@@ -96,7 +96,7 @@ def write_package(folder: Path, texts: dict[str, str]) -> None:
             raise FlowError(f"{folder} is not empty. Choose a new or empty folder.")
         for path, text in texts.items():
             (folder / path).parent.mkdir(parents=True, exist_ok=True)
-            (folder / path).write_text(text, "utf-8")
+            (folder / path).write_text(text, "utf-8", newline="\n")
     except OSError as error:
         raise FlowError(
             f"Cannot write to {folder}: {error.strerror}. Choose a writable folder."

@@ -10,7 +10,7 @@ Layers = Mapping[str, str]
 """Name of a layer to why it is missing; an empty text when it holds."""
 
 WITHOUT_FORK: Layers = dict.fromkeys(
-    ("limits", "Landlock", "seccomp", "bubblewrap"), "this system cannot fork"
+    ("limits", "Landlock", "seccomp", "bubblewrap"), "it requires Linux"
 )
 
 
@@ -32,6 +32,11 @@ def refusal(layers: Layers, policy: Policy) -> SandboxError | None:
     level, least = level_of(layers), max(policy.least_level, "process", key=LEVELS.index)
     if LEVELS.index(level) >= LEVELS.index(least):
         return None
+    if layers == WITHOUT_FORK:  # no setting helps
+        return SandboxError(
+            "The sandbox is not available on Windows, so run this code on Linux or in WSL.",
+            "refused",
+        )
     missing = "; ".join(f"{name}: {why}" for name, why in layers.items() if why)
     return SandboxError(
         f"The sandbox on this machine provides level {level} ({missing}), but at least {least} is "

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -24,6 +23,7 @@ from vgd_kernel.services.confinement.place import Place
 from vgd_kernel.services.confinement.turns import Turns
 from vgd_kernel.services.confinement.view import View
 from vgd_kernel.services.confinement.zygotes import Zygote, zygote_of
+from vgd_kernel.system.host import CAN_FORK
 
 TABLES = ("numpy", "numpy.random", "pandas", "pyarrow")
 """Imported by a second zygote, whose workers run the code that names one of them."""
@@ -54,8 +54,11 @@ class ForkedSandboxes:
             view = View(readable=tuple(filter(None, (own.packages, own.modules))))
             zygote = self._zygote(policy, view)
             return ConfinedEnvironmentNode(zygote, policy, ctx, code, turns=turns, hidden=hidden)
-        if not hasattr(os, "fork"):
-            raise FlowError("A flow's own Python environment requires Linux or macOS.")
+        if not CAN_FORK:
+            raise FlowError(
+                "A flow's own Python environment requires Linux or macOS, so use WSL, or remove "
+                "it from the flow and install its packages with pip."
+            )
         zygote = zygote_of(View(bubblewrap=False, is_trusted=True), self.current_variables())
         node = TrustedEnvironmentNode(zygote, policy, ctx, code, turns=turns, hidden={})
         node.variables = self.current_variables()
@@ -81,7 +84,7 @@ class ForkedSandboxes:
         Raises:
             SandboxError: No worker starts.
         """
-        if not hasattr(os, "fork"):
+        if not CAN_FORK:
             return WITHOUT_FORK
         place = self.open(Policy(), dict)
         try:
@@ -91,7 +94,7 @@ class ForkedSandboxes:
         return place.layers
 
     def _zygote(self, policy: Policy, view: View) -> Zygote:
-        if not hasattr(os, "fork") and (error := refusal(WITHOUT_FORK, policy)):
+        if not CAN_FORK and (error := refusal(WITHOUT_FORK, policy)):
             raise error
         return zygote_of(replace(view, bubblewrap=self._bubblewrap), self._variables)
 

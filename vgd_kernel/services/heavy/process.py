@@ -9,7 +9,7 @@ from typing import Any
 from vgd_kernel.model.errors import NodeMemoryError
 from vgd_kernel.services.heavy.pickling import pack, pack_message, unpack
 from vgd_kernel.services.heavy.pipe import read, write
-from vgd_kernel.system.process import PIPE, signal_child, spawn
+from vgd_kernel.system.process import BROKEN_PIPE, PIPE, signal_child, spawn
 from vgd_kernel.system.signals import INTERRUPT
 
 COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.services.heavy.child")
@@ -78,7 +78,7 @@ class WorkProcess:
         self.kill()
         self._process.wait()
         self._answers.close()
-        with contextlib.suppress(BrokenPipeError):  # a request was on its way
+        with contextlib.suppress(BROKEN_PIPE):  # a request was on its way
             self._requests.close()
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
@@ -23,6 +22,7 @@ from vgd_kernel.services.inspection.node_data import (
     RetainedMessage,
     with_subflow_outputs,
 )
+from vgd_kernel.system.files import without_links
 
 Json = dict[str, Any]
 
@@ -59,7 +59,7 @@ class StoredRun:
 
         def read(name: str) -> bytes:
             try:
-                with open(folder / name, "rb", opener=_without_links) as file:
+                with open(folder / name, "rb", opener=without_links) as file:
                     return file.read()
             except OSError as error:
                 raise HistoryError(f"The history cannot be read: {error.strerror}.") from None
@@ -238,11 +238,6 @@ def _retained(facts: Mapping[str, Any], msg: Message) -> RetainedMessage:
     if omitted and facts["rows"] and hasattr(payload, "__len__") and len(payload) < facts["rows"]:  # type: ignore[arg-type]
         omitted = f"This is a sample of {len(payload):,} of {facts['rows']:,} rows."  # type: ignore[arg-type]
     return RetainedMessage(_visible(msg), facts["number"] or 1, facts["time"], omitted)
-
-
-def _without_links(path: str, flags: int) -> int:
-    """Open a file; a link must not lead the server to other files, nor a pipe block it."""
-    return os.open(path, flags | getattr(os, "O_NOFOLLOW", 0) | getattr(os, "O_NONBLOCK", 0))
 
 
 __all__ = (

@@ -151,7 +151,10 @@ class _Entry:
         self.thread.start()
 
     def _note_reached(self, id: str) -> None:
-        with contextlib.suppress(OSError), (self._folder / REACHED).open("a") as file:
+        with (
+            contextlib.suppress(OSError),
+            (self._folder / REACHED).open("a", encoding="utf-8", newline="\n") as file,
+        ):
             file.write(id + "\n")
 
     def end(self, *, untap: bool) -> None:

@@ -25,6 +25,7 @@ from vgd_kernel.services.network.layers import as_prefix
 from vgd_kernel.services.network.port_holders import Holder, PortHolders, Role
 from vgd_kernel.services.network.static_files import static_layers
 from vgd_kernel.system.http import LOOPBACK, origin_of
+from vgd_kernel.system.sockets import allow_rebinding
 
 logger = logging.getLogger(__name__)
 
@@ -337,7 +338,7 @@ def bind(host: str, port: int) -> socket.socket:
             host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
         )[0]
         bound = socket.socket(family, kind, protocol)
-        bound.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        allow_rebinding(bound)
         bound.bind(address)
         bound.listen(BACKLOG)
         bound.setblocking(False)

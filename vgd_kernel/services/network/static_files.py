@@ -18,6 +18,7 @@ from vgd_kernel.services.network.config import StaticFolder
 from vgd_kernel.services.network.layers import Layer, adding_headers, as_prefix, only_below
 from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.services.network.routes import below
+from vgd_kernel.system.paths import is_plain_name
 
 _CHUNK_BYTES = 2**18
 _RANGE = re.compile(r"bytes=(?!-$)(\d{0,18})-(\d{0,18})")
@@ -63,7 +64,7 @@ class StaticFiles:
     def _open(self, path: str, wants_index: bool) -> BinaryIO | Path | None:
         """Return the open file of a path, or a folder whose URL lacks its final slash."""
         folder, parts = self._folder, [part for part in path.split("/") if part]
-        if ".." in parts or "\\" in path or (os.name == "nt" and ":" in path):
+        if "\\" in path or not all(part == "." or is_plain_name(part) for part in parts):
             return None
         hidden = {"allow": [], "folders": parts[-1:], "ignore": parts}[folder.dotfiles]
         if any(part.startswith(".") for part in hidden):

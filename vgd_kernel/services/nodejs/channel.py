@@ -6,16 +6,16 @@ hand sockets down: there Node.js opens a named pipe, which two threads join to t
 
 from __future__ import annotations
 
-import secrets
 import socket
-import sys
 import threading
 from collections.abc import Iterator
 from contextlib import suppress
 from multiprocessing.connection import Listener
 
+from vgd_kernel.system.host import CAN_PASS_SOCKETS
 from vgd_kernel.system.rpc import framed, take_frames
 from vgd_kernel.system.selector import Selector
+from vgd_kernel.system.sockets import pipe_address
 
 _CHUNK_BYTES = 2**16
 
@@ -38,8 +38,8 @@ class Channel:
         self._outgoing = bytearray()
         self._awaits_room = False
         self.inherited: tuple[int, ...] = ()
-        if sys.platform == "win32":
-            self.address = rf"\\.\pipe\vgd-{secrets.token_hex(16)}"
+        if not CAN_PASS_SOCKETS:
+            self.address = pipe_address("channel")
             listener = Listener(self.address)
             threading.Thread(target=join, args=(listener, self._far.dup()), daemon=True).start()
         else:

@@ -11,10 +11,8 @@ from __future__ import annotations
 import asyncio
 import atexit
 import logging
-import select
 import signal
 import subprocess
-import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -28,9 +26,9 @@ import msgpack
 from vgd_kernel.services.nodejs.channel import Channel
 from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.executable import NodeJs
-from vgd_kernel.system import posix
+from vgd_kernel.system.host import CAN_INTERRUPT_PROGRAMS
 from vgd_kernel.system.process import PIPE, STDOUT, describe_exit, kill_group, lifeline, spawn
-from vgd_kernel.system.selector import selector_of, wait_for_sockets
+from vgd_kernel.system.selector import poller, selector_of, wait_for_sockets
 
 logger = logging.getLogger(__name__)
 
@@ -120,9 +118,7 @@ class NodeProcess:
         self._on_output = on_output
         self._calls, self._answers = Channel(self._selector), Channel(self._selector)
         self._pack_plain = msgpack.Packer(use_bin_type=False).pack
-        self._poll = posix.poll() if hasattr(select, "poll") else None
-        if self._poll:
-            self._poll.register(self._answers.socket, posix.POLLIN)
+        self._poll = poller(self._answers.socket)
         self._output: deque[str] = deque(maxlen=_LAST_LINES)
         self._child: subprocess.Popen[bytes] | None = None
         self._kill_reason = ""
@@ -165,7 +161,7 @@ class NodeProcess:
         if self.ended.done():
             return
         is_sent = self._calls.send(self._pack_plain(call))
-        if is_sent and self._poll and self._poll.poll(timeout_s * 1000):
+        if is_sent and self._poll(timeout_s * 1000):
             self._receive()
 
     def flush(self) -> None:
@@ -254,11 +250,11 @@ class NodeProcess:
         limit_s = self.silence_s if self._has_answered else max(self.silence_s, START_S)
         if self._is_hung:
             self._hung_s += interval_s
-            if self._hung_s >= TRACE_S or sys.platform == "win32":
+            if self._hung_s >= TRACE_S or not CAN_INTERRUPT_PROGRAMS:
                 self.kill()
         elif self._silent_s >= limit_s:
             self._is_hung, self._kill_reason = True, f"did not respond for {limit_s:g} s"
-            if self._child is not None and sys.platform != "win32":
+            if self._child is not None and CAN_INTERRUPT_PROGRAMS:
                 self._child.send_signal(signal.SIGINT)  # --trace-sigint prints where it is
         else:
             self._silent_s += interval_s * self._is_reading

@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import json
 import logging
-import os
 import secrets
 from collections.abc import Iterator
 from dataclasses import replace
@@ -28,7 +27,7 @@ from vgd_kernel.services.states.surveying import (
 )
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.services.store.store import is_replica
-from vgd_kernel.system.files import locked
+from vgd_kernel.system.files import CAN_MOVE_OPEN_FILES, locked
 from vgd_kernel.system.sqlite import Database, lock
 
 MOST_OFFERED = 3
@@ -179,9 +178,11 @@ def _move(chosen: KeptState, state: Path, folder: Path, revisions: Path) -> None
         if state.exists():
             aside = state.with_name(f"{state.name}-{secrets.token_hex(3)}")
             write_origin(state, replace(describe(folder), set_aside=True))
+            if not CAN_MOVE_OPEN_FILES:
+                held.close()
             state.rename(aside)
         write_origin(chosen.path, describe(folder))
-        if os.name == "nt":  # no folder is renamed there while a file in it is open
+        if not CAN_MOVE_OPEN_FILES:
             held.close()
         chosen.path.rename(state)
 

@@ -60,7 +60,7 @@ class Store:
         except BaseException:
             self._lock.close()
             raise
-        (folder / "pid").write_text(str(os.getpid()), encoding="ascii")
+        (folder / "pid").write_text(str(os.getpid()), encoding="ascii", newline="\n")
         self._tables: dict[Callable[[Database], Any], Any] = {}
 
     def __getitem__(self, table: Callable[[Database], TableT]) -> TableT:

@@ -50,7 +50,7 @@ async def verdict(
         return Verdict(name, "failed", f"{type(error).__name__}: {error}")
     if raw is not None:
         text = json.dumps(record)
-        (raw / f"{name}.json").write_text(text, encoding="utf-8")
+        (raw / f"{name}.json").write_text(text, encoding="utf-8", newline="\n")
     why = judge(case, record)
     return Verdict(name, "failed" if why else "passed", why)
 

@@ -122,7 +122,7 @@ class Broker:
                 "mosquitto was not found, but the MQTT cases require it. Install the mosquitto "
                 "package."
             )
-        self._config.write_text(self._text, encoding="utf-8")
+        self._config.write_text(self._text, encoding="utf-8", newline="\n")
         command = (program, "-c", self._config)
         self._process = await start(
             command, stdout=DEVNULL, stderr=DEVNULL, start_new_session=False

@@ -9,9 +9,9 @@ import itertools
 import os
 import random
 import socket
-import sys
-import tempfile
 from collections import deque
+
+from vgd_kernel.system.files import lock_byte, own_temporary_file, without_links
 
 PORTS = range(10_000, 28_000)
 """Below those of gateways, and of outgoing connections and servers that ask for any port."""
@@ -55,22 +55,15 @@ def closed_port() -> int:
     return int(held.getsockname()[1])
 
 
-if sys.platform == "win32":
+def _claim(port: int) -> None:
+    """Lock the port's byte of the shared file until this process ends."""
+    if not lock_byte(_claims(), port):
+        raise BlockingIOError(f"Port {port} is claimed.")
 
-    def _claim(port: int) -> None:
-        """Rely on the random order alone."""
 
-else:
-    import fcntl
-
-    def _claim(port: int) -> None:
-        """Lock the port's byte of the shared file until this process ends."""
-        fcntl.lockf(_claims(), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
-
-    @functools.cache
-    def _claims() -> int:
-        path = f"{tempfile.gettempdir()}/vgd-ports-{os.getuid()}"
-        return os.open(path, os.O_CREAT | os.O_RDWR | os.O_NOFOLLOW, 0o600)
+@functools.cache
+def _claims() -> int:
+    return without_links(str(own_temporary_file("vgd-ports")), os.O_CREAT | os.O_RDWR)
 
 
 __all__ = ("PORTS", "closed_port", "free_port")

@@ -6,7 +6,6 @@ import argparse
 import contextlib
 import getpass
 import json
-import signal
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -18,7 +17,7 @@ from vgd_kernel.features.hub.cli.hub_folder import hub_in
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.sizes import size_text
 from vgd_kernel.settings import Settings, secrets_folder, state_folder
-from vgd_kernel.system.signals import handle_signal
+from vgd_kernel.system.signals import treat_termination_as_interrupt
 
 if TYPE_CHECKING:
     from vgd_kernel.features.backup.contents import Places
@@ -83,9 +82,7 @@ def typed_passphrase(prompt: str = "Passphrase: ") -> str:
 def working(text: str, arguments: argparse.Namespace) -> Iterator[Tell]:
     """Show progress; a request to end is taken as Ctrl+C, so that the work cleans up."""
     if arguments.own_process:
-        for name in ("SIGTERM", "SIGHUP"):
-            if hasattr(signal, name) and signal.getsignal(getattr(signal, name)) != signal.SIG_IGN:
-                handle_signal(getattr(signal, name), signal.default_int_handler)
+        treat_termination_as_interrupt()
     try:
         with Progress(text, unit="MB") as show:
             yield lambda done, of: show(done // 1_000_000, of=max(1, of // 1_000_000))

@@ -254,7 +254,7 @@ class Installer:
         with tempfile.TemporaryDirectory(
             prefix=_STAGING, dir=self.folder, ignore_cleanup_errors=True
         ) as staging:
-            (Path(staging) / "package.json").write_text('{"private": true}', "utf-8")
+            (Path(staging) / "package.json").write_text('{"private": true}', "utf-8", newline="\n")
             yield Path(staging)
 
 

@@ -154,7 +154,7 @@ class Npm:
         """Return the JSON that npm answers a question with; see `run`."""
         options = [] if script else ["--json", "--fetch-retries=0", "--fetch-timeout=15000"]
         with tempfile.TemporaryDirectory() as folder:  # no project's .npmrc counts, as in installs
-            (Path(folder) / "package.json").write_text("{}", "utf-8")
+            (Path(folder) / "package.json").write_text("{}", "utf-8", newline="\n")
             printed = self.run([*arguments, *options], Path(folder), limit_s=25, script=script)
         try:
             return json.loads(printed or "null")

@@ -242,6 +242,8 @@ def _work(
             busy_limit_s=settings.cluster.busy_limit_s,
         )
         if restart is not None:
+            if restart.is_requested and home is not None:
+                home.close()  # on Windows this process stays, and would keep the lock
             restart.carry_out()
         end_for_certain(arguments)
 

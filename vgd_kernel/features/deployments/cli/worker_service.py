@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import getpass
 import json
-import os
 import re
 import socket
 import sys
@@ -16,6 +15,7 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.worker import systemd_unit
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.settings import process_environment, secret_variables, whole_environment
+from vgd_kernel.system.host import SUPPORTS_SYSTEMD, is_root
 
 _SECRET = re.compile("SECRET|TOKEN|PASSWORD|_KEY|_AUTH")
 """Names of settings that stay out of a unit, which every user of the machine can read."""
@@ -23,6 +23,7 @@ _SECRET = re.compile("SECRET|TOKEN|PASSWORD|_KEY|_AUTH")
 
 def install(arguments: argparse.Namespace, find_cluster: Callable[[], bool]) -> int:
     """Write the unit and start it; ``find_cluster`` joins, and tells if there is an identity."""
+    _require_systemd(arguments)
     if "@" in arguments.proxy:
         raise PlatformError(
             "Every user can read a service's command line, so --proxy must not contain a password. "
@@ -63,6 +64,7 @@ def install(arguments: argparse.Namespace, find_cluster: Callable[[], bool]) -> 
 
 def uninstall(arguments: argparse.Namespace) -> int:
     """Stop the service and remove its unit."""
+    _require_systemd(arguments)
     path = _unit_path(arguments)
     systemd_unit.check_unit(path)
     if arguments.unit_folder is None:
@@ -75,14 +77,21 @@ def uninstall(arguments: argparse.Namespace) -> int:
     )
 
 
+def _require_systemd(arguments: argparse.Namespace) -> None:
+    if not (SUPPORTS_SYSTEMD or arguments.unit_folder or getattr(arguments, "print", False)):
+        raise PlatformError(
+            "A worker service requires Linux with systemd, so start `vgd worker` with Task "
+            "Scheduler on Windows or launchd on macOS."
+        )
+
+
 def _done(arguments: argparse.Namespace, path: Path, text: str) -> int:
     say(json.dumps({"unit": path.name, "path": str(path)}) if arguments.json else text)
     return 0
 
 
 def _is_system(arguments: argparse.Namespace) -> bool:
-    is_root = hasattr(os, "geteuid") and os.geteuid() == 0
-    return bool(arguments.system or (is_root and not arguments.user))
+    return bool(arguments.system or (is_root() and not arguments.user))
 
 
 def _unit_path(arguments: argparse.Namespace) -> Path:

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import faulthandler
-import os
 from collections.abc import Callable
+
+from vgd_kernel.system import posix
+from vgd_kernel.system.host import CAN_FORK
 
 REARM_S = 5.0
 """How often the loop restarts the timer; each restart costs a thread."""
@@ -25,8 +27,8 @@ async def exit_when_stuck(limit_s: Callable[[], float]) -> None:
         if is_active:  # after the server's own verdict, which says why
             faulthandler.dump_traceback_later(limit_s() + 2 * REARM_S, exit=True, file=_STDERR)
 
-    if hasattr(os, "register_at_fork"):  # at its exit, a child would wait for the timer's thread
-        os.register_at_fork(before=faulthandler.cancel_dump_traceback_later, after_in_parent=arm)
+    if CAN_FORK:  # at its exit, a child would wait for the timer's thread
+        posix.register_at_fork(before=faulthandler.cancel_dump_traceback_later, after_in_parent=arm)
     try:
         while True:
             arm()

@@ -13,7 +13,7 @@ from typing import Any
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.system.files import write_private
-from vgd_kernel.system.process import runs
+from vgd_kernel.system.process import runs, start_time_s
 
 FILE = "status.json"
 
@@ -76,8 +76,7 @@ def _birth(pid: int) -> int | None:
     """Return what tells a process from a later one with its id, also when the clock was set."""
     try:
         process = psutil.Process(pid)
-        since = psutil.boot_time() if psutil.LINUX else 0.0  # Linux counts from the boot
-        return round(process.create_time() - since) if runs(process) else None
+        return round(start_time_s(process)) if runs(process) else None
     except psutil.Error:
         return None
 

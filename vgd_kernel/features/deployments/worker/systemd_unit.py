@@ -93,7 +93,7 @@ def write_unit(path: Path, text: str) -> None:
     try:
         _refuse_foreign(path)
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(text, "utf-8", "surrogateescape")
+        path.write_text(text, "utf-8", "surrogateescape", newline="\n")
     except OSError as error:
         raise _unwritable(path, error) from None
 

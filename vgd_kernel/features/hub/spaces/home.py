@@ -7,7 +7,6 @@ Everybody else has a folder of the service.
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 from dataclasses import dataclass, replace
@@ -17,6 +16,7 @@ from typing import Any
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system import posix
+from vgd_kernel.system.host import is_root
 
 FIRST_PERSON = 1000
 """Lowest user id of people; those below are the system's, and no user of a hub becomes one."""
@@ -83,7 +83,7 @@ def home_of(name: str, settings: SpaceSettings, folder: Path) -> SpaceHome:
             "+ - @ or spaces, and no file extension. Rename the user or group."
         )
     account = None
-    if hasattr(os, "geteuid") and os.geteuid() == 0:
+    if is_root():
         own = find_account(name)
         if own is not None and own.user >= FIRST_PERSON and own.home.is_dir():
             return SpaceHome(own.home, "", own)
@@ -110,7 +110,7 @@ def find_account(name: str) -> Account | None:
     """Return an account of this machine, None when there is none of that name."""
     try:
         found = posix.getpwnam(name)
-    except KeyError:
+    except (KeyError, AttributeError):  # Windows has no such accounts
         return None
     return Account(name, found.pw_uid, found.pw_gid, Path(found.pw_dir))
 

@@ -77,7 +77,7 @@ class Throttle:
         pids = sorted({process.pid for _, processes in groups.values() for process in processes})
         if pids and pids != self._noted:
             with contextlib.suppress(OSError):
-                self._file.write_text(json.dumps(pids), encoding="ascii")
+                self._file.write_text(json.dumps(pids), encoding="ascii", newline="\n")
         self._groups, self._noted = groups, pids
         if groups and self._thread is None:
             self._ending.clear()

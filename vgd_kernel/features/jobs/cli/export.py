@@ -101,7 +101,7 @@ def _write(path: Path, code: str, flow: Path) -> None:
             raise FlowError(
                 f"-o {path} would overwrite a flow or a notebook. Choose another file name."
             )
-        path.write_text(code, encoding="utf-8")
+        path.write_text(code, encoding="utf-8", newline="\n")
     except OSError as error:
         raise FlowError(
             f"Cannot write {path}: {error.strerror}. Check that the folder exists."

@@ -41,7 +41,7 @@ def run(arguments: argparse.Namespace) -> int:
         document = FlowDocument(flow_of(read_notebook(notebook), notebook.stem))
     except FlowSyntaxError as error:
         raise FlowSyntaxError(f"{notebook}: {error}") from None
-    output.write_text(document.to_json(), encoding="utf-8")
+    output.write_text(document.to_json(), encoding="utf-8", newline="\n")
     nodes = [entry["name"] for entry in document if entry["type"] == "python"]
     problems = check_flow(document, installed())
     if arguments.json:

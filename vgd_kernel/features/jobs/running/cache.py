@@ -72,7 +72,9 @@ class Cache:
         self._folder.mkdir(parents=True, exist_ok=True)
         kept = {"output": str(run.output), "results": run.results, "begun": run.begun,
                 "duration_s": run.duration_s}  # fmt: skip
-        (self._folder / f"{key}.json").write_text(json.dumps(kept) + "\n", encoding="utf-8")
+        (self._folder / f"{key}.json").write_text(
+            json.dumps(kept) + "\n", encoding="utf-8", newline="\n"
+        )
         files = sorted(self._folder.glob("*.json"), key=lambda file: file.stat().st_mtime)
         for old in files[:-MOST_KEPT]:
             old.unlink(missing_ok=True)

@@ -47,7 +47,7 @@ def kernel_options(rules: Mapping[str, Any] | None) -> Iterator[dict[str, Any]]:
         return
     with tempfile.TemporaryDirectory(prefix="vgd-kernel-", ignore_cleanup_errors=True) as scratch:
         file = Path(scratch, "rules.json")
-        file.write_text(json.dumps(rules), encoding="utf-8")
+        file.write_text(json.dumps(rules), encoding="utf-8", newline="\n")
 
         class Sandboxed(AsyncKernelManager):
             def format_kernel_cmd(self, extra_arguments: list[str] | None = None) -> list[str]:

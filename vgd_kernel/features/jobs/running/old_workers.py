@@ -65,7 +65,7 @@ def check_finished(order: Order) -> None:
         TargetError: The log names an error, although the worker reported a success.
     """
     log, target = Path(order.folder) / LOG, Path(order.target)
-    with log.open("a+", encoding="utf-8", errors="replace") as file:
+    with log.open("a+", encoding="utf-8", errors="replace", newline="\n") as file:
         file.write(
             "--- the worker runs an older release: it has no output limits and kills a stopped "
             "run without a grace period\n"

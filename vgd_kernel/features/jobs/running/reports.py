@@ -18,7 +18,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.services.discretion import print_no_secrets
 from vgd_kernel.services.interrupts import STOP_GRACE_S
-from vgd_kernel.system.process import descendants, end_children, kill_all, runs
+from vgd_kernel.system.process import BROKEN_PIPE, descendants, end_children, kill_all, runs
 from vgd_kernel.system.selector import wait_for_end_of_input
 
 
@@ -34,7 +34,7 @@ class Reports:
     def __init__(self) -> None:
         """Take the standard output for them; what is printed goes to the log."""
         sys.stdout.flush()
-        self._lines = os.fdopen(os.dup(1), "w", encoding="utf-8")
+        self._lines = os.fdopen(os.dup(1), "w", encoding="utf-8", newline="\n")
         os.dup2(2, 1)
         if isinstance(sys.stdout, io.TextIOWrapper):
             sys.stdout.reconfigure(line_buffering=True)
@@ -76,7 +76,7 @@ class Reports:
         self._tell(answer)
 
     def _tell(self, line: dict[str, Any]) -> None:
-        with contextlib.suppress(BrokenPipeError):  # the parent is gone, and the run is stopping
+        with contextlib.suppress(BROKEN_PIPE):  # the parent is gone, and the run is stopping
             self._lines.write(json.dumps(line, default=repr) + "\n")
             self._lines.flush()
 
@@ -113,7 +113,7 @@ def _say(text: str) -> None:
     """Write a line to the log. If its reader is gone, keep prints in cleanup code working."""
     try:
         os.write(2, f"--- {text}\n".encode())
-    except BrokenPipeError:
+    except BROKEN_PIPE:
         nowhere = os.open(os.devnull, os.O_WRONLY)
         os.dup2(nowhere, 1)
         os.dup2(nowhere, 2)

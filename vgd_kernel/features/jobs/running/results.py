@@ -17,7 +17,7 @@ RESULTS = "results.jsonl"
 def add_result(folder: Path, name: str, value: Any) -> int:
     """Record a result of a flow and return its size; threads and processes may do so at once."""
     line = json.dumps({"name": name, "value": value}, ensure_ascii=False)
-    with (folder / RESULTS).open("a", encoding="utf-8") as file:
+    with (folder / RESULTS).open("a", encoding="utf-8", newline="\n") as file:
         return file.write(line + "\n")
 
 

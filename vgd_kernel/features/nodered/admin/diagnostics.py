@@ -5,13 +5,13 @@ from __future__ import annotations
 import locale
 import os
 import platform
-import sys
 import time
 from typing import Any
 
 from vgd_kernel.features.nodered.admin.api import NODE_RED_VERSION, AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer
 from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.system.host import PLATFORM
 
 
 async def report(api: AdminApi, request: AdminRequest) -> Answer:
@@ -34,7 +34,7 @@ async def report(api: AdminApi, request: AdminRequest) -> Answer:
                 "version": platform.python_version(),
                 "implementation": platform.python_implementation(),
                 "arch": platform.machine(),
-                "platform": sys.platform,
+                "platform": PLATFORM,
                 "memoryUsage": {"rss": psutil.Process().memory_info().rss},
             },
             "os": _machine(),
@@ -61,9 +61,9 @@ async def report(api: AdminApi, request: AdminRequest) -> Answer:
 def _machine() -> dict[str, Any]:
     return {
         "arch": platform.machine(),
-        "platform": sys.platform,
+        "platform": PLATFORM,
         "release": platform.release(),
-        "type": platform.system(),
+        "type": platform.uname().system,
         "version": platform.version(),
         "cpus": os.cpu_count(),
     }

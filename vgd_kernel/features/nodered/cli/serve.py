@@ -19,6 +19,8 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.features.nodered.settings import ServeSettings
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.host import CAN_REPLACE_PROCESS
 from vgd_kernel.system.signals import on_stop_request
 
 if TYPE_CHECKING:
@@ -123,6 +125,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Serve until a signal ends it."""
     if arguments.hub:
+        if not CAN_REPLACE_PROCESS:
+            raise PlatformError("JupyterHub does not support Windows, so run it on Linux.")
         os.execv(sys.executable, (sys.executable, "-P", "-m", "vgd_server.hub"))  # noqa: S606 - no shell is meant
     from vgd_kernel.services.discretion import print_no_secrets
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import IO
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.system.files import lock_file
+from vgd_kernel.system.files import delete_locked, lock_file
 
 
 class ServedElsewhereError(PlatformError):
@@ -36,10 +36,8 @@ class FlowsHold:
         self._write("")
 
     def _lock(self, flows: Path) -> IO[str] | None:
-        if os.name == "nt":  # it has no such locks, and cannot remove an open file
-            return None
         while True:
-            file = self._path.open("a+", encoding="utf-8")
+            file = self._path.open("a+", encoding="utf-8", newline="\n")
             try:
                 is_ours = lock_file(file)
             except OSError:  # a file system without locks
@@ -70,8 +68,7 @@ class FlowsHold:
     async def close(self) -> None:
         """Leave the file to others; harmless when it is."""
         if self._file is not None:
-            self._path.unlink(missing_ok=True)
-            self._file.close()
+            delete_locked(self._path, self._file)
             self._file = None
 
 

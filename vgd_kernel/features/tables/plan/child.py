@@ -18,7 +18,7 @@ from queue import SimpleQueue
 def main() -> None:
     """Answer one request after the other."""
     with contextlib.suppress(OSError):  # if Linux has to kill a process, let it be this one
-        Path("/proc/self/oom_score_adj").write_text("1000", "ascii")
+        Path("/proc/self/oom_score_adj").write_text("1000", "ascii", newline="\n")
     sys.path[:] = json.loads(sys.argv[1])
     requests: SimpleQueue[str] = SimpleQueue()
     threading.Thread(target=_listen, args=(requests,), daemon=True).start()

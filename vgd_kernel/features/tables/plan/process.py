@@ -24,7 +24,14 @@ from vgd_kernel.features.tables.plan.work import Work
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.system.address_space import address_limit_bytes
-from vgd_kernel.system.process import PIPE, describe_exit, last_lines, signal_name, spawn
+from vgd_kernel.system.process import (
+    BROKEN_PIPE,
+    PIPE,
+    describe_exit,
+    last_lines,
+    signal_name,
+    spawn,
+)
 
 IDLE_S = 60.0
 """A process waits so long for the next query."""
@@ -80,7 +87,7 @@ class _QueryProcess:
 
     def run(self, plans: Sequence[Path], work: Work) -> None:
         assert self._child.stdin is not None
-        with contextlib.suppress(BrokenPipeError):  # its end is reported below
+        with contextlib.suppress(BROKEN_PIPE):  # its end is reported below
             self._child.stdin.write(json.dumps([*map(str, plans)]).encode() + b"\n")
             self._child.stdin.flush()
         answer = None
@@ -111,7 +118,7 @@ class _QueryProcess:
         self._child.kill()
         self._child.wait()
         self._errors.close()
-        with contextlib.suppress(BrokenPipeError):
+        with contextlib.suppress(BROKEN_PIPE):
             self._child.stdin.close()
 
 

@@ -6,7 +6,6 @@ import contextlib
 import os
 import platform
 import shutil
-import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -39,9 +38,7 @@ def _remove_if_abandoned(folder: Path) -> None:
 
 @contextlib.contextmanager
 def _locked(folder: Path) -> Iterator[None]:
-    if sys.platform == "win32":
-        raise OSError("Folders cannot be locked.")
-    descriptor = os.open(folder, os.O_RDONLY)
+    descriptor = os.open(folder, os.O_RDONLY)  # Windows refuses, so nothing is removed there
     try:
         if not lock_file(descriptor):
             raise BlockingIOError("The folder is in use.")

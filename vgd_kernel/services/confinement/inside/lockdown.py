@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import struct
-import sys
 import tempfile
 from collections.abc import Iterable
 from contextlib import suppress
 
 from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.system import posix
+from vgd_kernel.system.host import HAS_KERNEL_SANDBOX
 from vgd_kernel.system.signals import KILL
 
 MOST_FILES = 128
@@ -30,14 +30,14 @@ class Lockdown:
     def __init__(self, readable: Iterable[str], writable: Iterable[str]) -> None:
         """Take the paths that stay in reach; this confines nothing."""
         self._readable, self._writable = tuple(readable), (os.devnull, *writable)
-        if sys.platform == "linux":
+        if HAS_KERNEL_SANDBOX:
             self._set_capabilities = landlock.c_library().capset
 
     def rehearse(self, folder: str) -> None:
         """Do the steps of `apply` that confine nothing."""
         _be_at_home(folder)
         _sizes()
-        if sys.platform == "linux":
+        if HAS_KERNEL_SANDBOX:
             landlock.set_option(_DEATH_SIGNAL, 0)  # none, as before
             with suppress(OSError):  # each worker will say so
                 seccomp.prepare()
@@ -55,7 +55,7 @@ class Lockdown:
         os.chdir(scratch)
         _be_at_home(scratch)
         _limit(memory_bytes, file_bytes)
-        if sys.platform != "linux":
+        if not HAS_KERNEL_SANDBOX:
             return {"limits": "", "Landlock": "it requires Linux", "seccomp": "it requires Linux"}
         layers = {"limits": "", "Landlock": "", "seccomp": ""}
         if self._set_capabilities(struct.pack("Ii", _CAPABILITIES_3, 0), bytes(24)):

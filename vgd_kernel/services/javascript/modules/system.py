@@ -41,7 +41,7 @@ def _uptime() -> float:
 
 def _processors() -> list[dict[str, Any]]:
     try:
-        info = Path("/proc/cpuinfo").read_text()
+        info = Path("/proc/cpuinfo").read_text(encoding="utf-8")
     except OSError:
         info = ""
     speed = re.search(r"^cpu MHz\s*: (\d+)", info, re.MULTILINE)
@@ -97,7 +97,7 @@ def _addresses() -> Iterator[tuple[str, str, int]]:
                 continue  # it has none
             yield name, f"{address}/{mask}", 0
     table = Path("/proc/net/if_inet6")
-    for line in table.read_text().splitlines() if table.exists() else ():
+    for line in table.read_text(encoding="utf-8").splitlines() if table.exists() else ():
         address, index, bits, _, _, name = line.split()
         found = IPv6Address(int(address, 16))
         yield name, f"{found}/{int(bits, 16)}", int(index, 16) if found.is_link_local else 0
@@ -111,7 +111,9 @@ def _interfaces() -> dict[str, list[dict[str, Any]]]:
             "address": str(known.ip),
             "netmask": str(known.netmask),
             "family": f"IPv{known.version}",
-            "mac": hardware.read_text().strip() if hardware.exists() else "00:00:00:00:00:00",
+            "mac": hardware.read_text(encoding="utf-8").strip()
+            if hardware.exists()
+            else "00:00:00:00:00:00",
             "internal": known.ip.is_loopback,
             "cidr": str(known),
         }

@@ -12,6 +12,7 @@ from vgd_kernel.model.confinement import Policy
 from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.services.confinement.layers import WITHOUT_FORK, Layers, refusal
 from vgd_kernel.services.nodejs.functions import launcher
+from vgd_kernel.system.host import CAN_FORK, HAS_KERNEL_SANDBOX
 
 _LANDLOCK_KNOWS_PORTS = 4
 _CREATE_RULESET, _GET_SECCOMP = 444, 21
@@ -52,8 +53,8 @@ def _ports(policy: Policy) -> list[int] | None:
 @cache
 def _layers() -> tuple[Layers, int]:
     """Return the layers of this machine, and its version of Landlock."""
-    if sys.platform != "linux":
-        return {**WITHOUT_FORK, **({} if sys.platform == "win32" else _WITHOUT_LINUX)}, 0
+    if not HAS_KERNEL_SANDBOX:
+        return {**WITHOUT_FORK, "limits": ""} if CAN_FORK else WITHOUT_FORK, 0
     version = 0
     with suppress(OSError):
         version = landlock.system_call(_CREATE_RULESET, 0, 0, 1)
@@ -65,7 +66,5 @@ def _layers() -> tuple[Layers, int]:
         "bubblewrap": "JavaScript does not run inside it",
     }, version
 
-
-_WITHOUT_LINUX = dict.fromkeys(WITHOUT_FORK, "it requires Linux") | {"limits": ""}
 
 __all__ = ("launcher_for",)

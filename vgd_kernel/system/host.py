@@ -1,0 +1,82 @@
+"""What this operating system can do, and where it keeps things.
+
+Other code asks for a capability, never for the name of the system.
+"""
+
+from __future__ import annotations
+
+import io
+import os
+import sys
+import time
+from collections.abc import Mapping
+from pathlib import Path
+
+PLATFORM: str = sys.platform
+"""The system's name as Node.js reports it; only for display."""
+
+CAN_FORK = hasattr(os, "fork")
+
+CAN_REPLACE_PROCESS = CAN_FORK
+"""Whether a program can take over a process with its id. Windows starts a new one instead."""
+
+CAN_PASS_SOCKETS = sys.platform != "win32"
+"""Whether a child process can inherit a socket."""
+
+CAN_INTERRUPT_PROGRAMS = sys.platform != "win32"
+"""Whether SIGINT can be sent to one program."""
+
+HAS_PROCFS = CAN_FORK and hasattr(os, "O_PATH")
+"""Whether ``/proc/PID/fd`` leads to a process's files, including anonymous ones and folders."""
+
+HAS_KERNEL_SANDBOX = CAN_FORK and sys.platform == "linux"
+"""Whether the kernel can be asked for Landlock and seccomp."""
+
+SUPPORTS_SYSTEMD = sys.platform == "linux"
+
+
+def is_root() -> bool:
+    """Return whether this process may read everybody's files and become any account."""
+    return hasattr(os, "geteuid") and os.geteuid() == 0
+
+
+def usable_cores() -> int:
+    """Return the number of cores that this process may run on."""
+    if hasattr(os, "sched_getaffinity"):
+        return len(os.sched_getaffinity(0))
+    return os.cpu_count() or 1
+
+
+def state_home(environment: Mapping[str, str]) -> Path:
+    """Return the folder in which this user's programs keep their state."""
+    if sys.platform == "win32":
+        return Path(environment.get("LOCALAPPDATA") or Path.home())
+    if sys.platform == "darwin":
+        return Path.home() / "Library" / "Application Support"
+    return Path(environment.get("XDG_STATE_HOME") or Path.home() / ".local" / "state")
+
+
+def program_in(folder: Path, name: str) -> Path:
+    """Return a program of an unpacked distribution, such as that of Node.js."""
+    return folder / (f"{name}.exe" if sys.platform == "win32" else f"bin/{name}")
+
+
+def reload_time_zone() -> None:
+    """Apply a change of ``TZ``, where the system can."""
+    if hasattr(time, "tzset"):
+        time.tzset()
+
+
+def use_utf8_streams() -> None:
+    """Make the standard streams UTF-8 on Windows, where pipes and files get a legacy code page."""
+    if sys.platform == "win32":
+        for stream in (sys.stdin, sys.stdout, sys.stderr):
+            if isinstance(stream, io.TextIOWrapper):
+                stream.reconfigure(encoding="utf-8", errors=stream.errors)
+
+
+__all__ = (
+    "CAN_FORK", "CAN_INTERRUPT_PROGRAMS", "CAN_PASS_SOCKETS", "CAN_REPLACE_PROCESS",
+    "HAS_KERNEL_SANDBOX", "HAS_PROCFS", "PLATFORM", "SUPPORTS_SYSTEMD", "is_root", "program_in",
+    "reload_time_zone", "state_home", "usable_cores", "use_utf8_streams",
+)  # fmt: skip

@@ -1,0 +1,50 @@
+"""How this system reads the names of files."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import sys
+import unicodedata
+from pathlib import PurePath
+
+_SPECIAL_ON_WINDOWS = re.compile(
+    r'[\\:*?"<>|\x00-\x1f]|[. ]\Z|\A(con|conin\$|conout\$|prn|aux|nul|(com|lpt)[1-9¹²³]) *(\.|\Z)',
+    re.IGNORECASE,
+)
+
+
+def is_plain_name(name: str) -> bool:
+    """Return whether a text names one entry of a folder and nothing else.
+
+    On Windows, ``a.`` and ``a::$DATA`` are other names of ``a``, and ``nul.txt`` is a device.
+    """
+    if name in ("", ".", "..") or "/" in name or "\0" in name:
+        return False
+    return sys.platform != "win32" or not _SPECIAL_ON_WINDOWS.search(name)
+
+
+def may_be_inside(path: PurePath, folder: PurePath) -> bool:
+    """Like `PurePath.is_relative_to`, for a list of forbidden folders.
+
+    macOS usually ignores case and Unicode normalization, but `os.path.realpath` keeps the spelling.
+    """
+    if sys.platform == "darwin":
+        return _folded(path).is_relative_to(_folded(folder))
+    return path.is_relative_to(folder)
+
+
+def _folded(path: PurePath) -> PurePath:
+    return PurePath(unicodedata.normalize("NFD", str(path).casefold()))
+
+
+def split_command(line: str) -> list[str]:
+    """Like `shlex.split`; on Windows, a backslash is part of a path and escapes nothing."""
+    words = shlex.shlex(line, posix=True)
+    words.whitespace_split, words.commenters = True, ""
+    if sys.platform == "win32":
+        words.escape = ""
+    return list(words)
+
+
+__all__ = ("is_plain_name", "may_be_inside", "split_command")

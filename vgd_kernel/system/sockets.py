@@ -1,0 +1,68 @@
+"""Socket options and local addresses. In place of Unix sockets, Windows has named pipes."""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+import socket
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    import aiohttp
+
+
+def allow_rebinding(listener: socket.socket) -> None:
+    """Let a listener take a port right after its predecessor, but never one that is in use.
+
+    That is the default on Windows, where ``SO_REUSEADDR`` would share the port silently.
+    """
+    if sys.platform != "win32":
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+
+
+def keep_alive(connection: socket.socket, idle_s: int) -> None:
+    """Probe a TCP connection that has been idle for some time."""
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    if sys.platform == "darwin":
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPALIVE, idle_s)
+    elif hasattr(socket, "TCP_KEEPIDLE"):
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, idle_s)
+
+
+def pipe_address(name: str) -> str:
+    """Return an unguessable name for a pipe on Windows."""
+    return rf"\\.\pipe\vgd-{name}-{secrets.token_hex(16)}"
+
+
+def private_address(folder: str, name: str) -> str:
+    """Return an address for a local server, in a folder that only this user can read."""
+    return pipe_address(name) if sys.platform == "win32" else str(Path(folder, name))
+
+
+async def connect_privately(address: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    """Connect to a `private_address`."""
+    if sys.platform == "win32":
+        loop, reader = asyncio.get_running_loop(), asyncio.StreamReader()
+        protocol = asyncio.StreamReaderProtocol(reader)
+        if not isinstance(loop, asyncio.ProactorEventLoop):
+            raise OSError("On Windows, deploy or serve the flow to use this node's routes.")
+        transport, _ = await loop.create_pipe_connection(lambda: protocol, address)
+        return reader, asyncio.StreamWriter(transport, protocol, reader, loop)
+    return await asyncio.open_unix_connection(address)
+
+
+def private_connector(address: str) -> aiohttp.BaseConnector:
+    """Return aiohttp's connector for a `private_address`."""
+    import aiohttp  # large, and rarely needed
+
+    if sys.platform == "win32":
+        return aiohttp.NamedPipeConnector(address)
+    return aiohttp.UnixConnector(address)
+
+
+__all__ = (
+    "allow_rebinding", "connect_privately", "keep_alive", "pipe_address", "private_address",
+    "private_connector",
+)  # fmt: skip
