@@ -32,6 +32,7 @@ test: $(STAMPS)/install tools ## run all checks and tests, browser tests include
 	@$(BIN)/python tests/tools/run_tests.py $(ARGS)
 
 test-long: $(STAMPS)/install tools ## run the tests that are too slow for every commit (ARGS="-k operator")
+	@bash tests/tools/need_tools.sh "long tests"
 	@$(BIN)/python tests/tools/run_tests.py -m long $(ARGS)
 
 .PHONY : tools

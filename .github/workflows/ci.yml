@@ -103,8 +103,11 @@ jobs:
         with:
           name: package
           path: dist
-      - run: python -m pip install dist/*.whl
-      - run: mkdir work && cd work && python ../tests/install/main_job.py
+      - run: python -m pip install dist/*.whl pytest
+      - run: mkdir work && cd work && python ../tests/install/main_job.py --kernels
+      - run: cp tests/install/test_any_system.py "$RUNNER_TEMP" && cd "$RUNNER_TEMP" && pytest test_any_system.py
+      - if: runner.os == 'Windows'
+        run: cd work && python ../tests/install/windows_refusals.py
 
   package:
     name: Wheel, sdist and chart

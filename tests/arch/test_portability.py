@@ -17,13 +17,13 @@ RULES = [
         r"|psutil\.(LINUX|WINDOWS|MACOS|POSIX)|\bPLATFORM( [!=]=| (not )?in |\.startswith)"
         r"|\b(has|get)attr\((os|posix|select|signal|socket), \"",
         'if os.name == "nt":',
-        ("services/javascript/",),
+        ("services/javascript/native.py",),
     ),
     (
         "use system.posix",
         r"^ *(import|from) (fcntl|grp|msvcrt|pwd|resource|termios|winreg)\b",
         "import fcntl",
-        ("services/javascript/",),
+        (),
     ),
     ("use system.sockets.allow_rebinding", r"SO_REUSEADDR", "socket.SO_REUSEADDR", ("/_udp.py",)),
     ("use system.paths.split_command", r"shlex\.split\(", "shlex.split(line)", ()),

@@ -1,6 +1,7 @@
 """The main job on whatever system and versions run this script, in an empty working directory.
 
 It runs, deploys, schedules and serves a flow with default settings, and needs only the package.
+With ``--kernels`` it also runs the flow from a canvas, and schedules a notebook.
 With ``--no-javascript`` it does not start V8.
 """
 
@@ -15,6 +16,7 @@ from pathlib import Path
 
 import httpx
 
+import vgd_kernel as vgd
 from vgd_kernel import Flow, connect
 from vgd_kernel.model import installed
 from vgd_kernel.system.files import read_at
@@ -22,6 +24,8 @@ from vgd_kernel.system.process import signal_child, spawn
 
 PATIENCE_S = 180
 TEXT = "Łódź 東京"
+FILE = "grüße.flow.json"
+WIDGET = "application/vnd.jupyter.widget-view+json"
 
 
 def wait_for(look):
@@ -47,7 +51,7 @@ def greeting():
 def run():
     assert installed().broken == {}
     flow = greeting()
-    assert "application/vnd.jupyter.widget-view+json" in flow._repr_mimebundle_()[0]
+    assert WIDGET in flow._repr_mimebundle_()[0]
     assert flow.call()["payload"] == [TEXT]
 
 
@@ -67,6 +71,62 @@ def schedule():
     result = greeting().schedule("0 6 29 2 *").run(timeout_s=PATIENCE_S)
     assert result["state"] == "succeeded", result
     assert result["results"] == {"out": [TEXT]}, result
+
+
+def canvas():
+    """Be the browser of a canvas in a real kernel."""
+    from jupyter_client.manager import KernelManager
+
+    from vgd_kernel.testing.nodered.ports import free_port
+
+    def receive(is_wanted):
+        while not is_wanted(
+            data := (message := client.get_iopub_msg(timeout=PATIENCE_S))["content"].get("data", {})
+        ):
+            assert message["msg_type"] != "error", message["content"]
+        return data
+
+    def send(**frame):
+        content = {"comm_id": comm, "data": {"method": "custom", "content": frame}}
+        client.shell_channel.send(client.session.msg("comm_msg", content))
+
+    def frame(kind, text=""):
+        return receive(
+            lambda data: data.get("content", {}).get("kind") == kind and text in str(data)
+        )["content"]
+
+    flow = greeting()
+    flow["start"].set(once=True)
+    flow.save(FILE)
+    channels = ("shell_port", "iopub_port", "stdin_port", "hb_port", "control_port")
+    manager = KernelManager(cache_ports=False, **{name: free_port() for name in channels})
+    manager.start_kernel()
+    client = manager.client()
+    try:
+        client.start_channels()
+        client.wait_for_ready(PATIENCE_S)
+        client.execute(f"from vgd_kernel import Flow\nflow = Flow.load({FILE!r})\nflow")
+        comm = receive(lambda data: WIDGET in data)[WIDGET]["model_id"]
+        send(kind="asset", name="widget.js")
+        assert "error" not in frame("asset")
+        send(kind="command", command="run")
+        frame("live", f"['{TEXT}']")
+    finally:
+        client.stop_channels()
+        manager.shutdown_kernel(now=True)
+
+
+def notebook():
+    from nbformat import v4, write
+
+    Path("reports").mkdir()
+    cell = v4.new_code_cell(f"import vgd_kernel as vgd\nvgd.result('city', {TEXT!r})")
+    kernel = {"name": "python3", "display_name": "Python", "language": "python"}
+    write(v4.new_notebook(cells=[cell], metadata={"kernelspec": kernel}), "reports/daily.ipynb")
+    job = vgd.schedule(Path("reports/daily.ipynb"), "0 6 29 2 *", name="daily: all")
+    result = job.run(timeout_s=PATIENCE_S)
+    assert (result["state"], result["results"]) == ("succeeded", {"city": TEXT}), result
+    assert "\\" not in result["folder"], result
 
 
 def serve():
@@ -96,7 +156,7 @@ if __name__ == "__main__":
     os.environ["JUPYTER_RUNTIME_DIR"] = str(Path("runtime").resolve())  # find no other server
     server_log = os.dup(connect(private=True)._server._log.fileno())
     try:
-        for step in (run, deploy, schedule, serve):
+        for step in (run, deploy, schedule, serve, *(canvas, notebook) * ("--kernels" in sys.argv)):
             step()
             sys.stdout.write(f"passed: {step.__name__}\n")
     finally:

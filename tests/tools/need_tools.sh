@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What tests (or the benchmark: need_tools.sh bench) need besides Python and Node.js. For the
 # tests Chromium, the servers that flows talk to, etcd, promtool and nftables (lost packets); for the
-# benchmark mosquitto, its clients, etcd and wrk.
+# benchmark mosquitto, its clients, etcd and wrk; for the long tests also Wine.
 # Debian's packages are installed when they are missing and we may; Kubernetes and Helm come from
 # conda-forge into .venv/kubernetes, and Vault into .venv/vault, where there is micromamba.
 set -euo pipefail
@@ -39,6 +39,10 @@ else
   [ "$(uname)" = Linux ] && need iproute2 ip
   [ "$(uname)" = Linux ] && need iptables iptables
   [ "$(uname)" = Linux ] && need buildah buildah
+fi
+if [ "$purpose" = "long tests" ] && [ "$(uname -sm)" = "Linux x86_64" ]; then
+  need wine wine # brings wine64
+  need binutils ld
 fi
 
 # Debian has no API server. Without these programs the tests that need them are skipped.

@@ -118,9 +118,9 @@ def without_links(path: str, flags: int) -> int:
 
 def _set_permissions(descriptor: int, mode: int, old: os.stat_result | None) -> None:
     """Set them by descriptor: the name could have been replaced by a link in the meantime."""
-    if not (hasattr(os, "fchown") and hasattr(os, "fchmod")):
+    if sys.platform == "win32":
         return
-    if old is not None:
+    if old is not None and hasattr(os, "fchown"):
         for owner, group in ((-1, old.st_gid), (old.st_uid, -1)):  # the second needs root
             with contextlib.suppress(OSError):
                 os.fchown(descriptor, owner, group)

@@ -32,7 +32,9 @@ HAS_PROCFS = CAN_FORK and hasattr(os, "O_PATH")
 HAS_KERNEL_SANDBOX = CAN_FORK and sys.platform == "linux"
 """Whether the kernel can be asked for Landlock and seccomp."""
 
-SUPPORTS_SYSTEMD = sys.platform == "linux"
+HAS_USER_IDS = hasattr(os, "getuid")
+
+SUPPORTS_SYSTEMD = CAN_FORK and sys.platform == "linux"
 
 
 def is_root() -> bool:
@@ -76,7 +78,19 @@ def use_utf8_streams() -> None:
 
 
 __all__ = (
-    "CAN_FORK", "CAN_INTERRUPT_PROGRAMS", "CAN_PASS_SOCKETS", "CAN_REPLACE_PROCESS",
-    "HAS_KERNEL_SANDBOX", "HAS_PROCFS", "PLATFORM", "SUPPORTS_SYSTEMD", "is_root", "program_in",
-    "reload_time_zone", "state_home", "usable_cores", "use_utf8_streams",
-)  # fmt: skip
+    "CAN_FORK",
+    "CAN_INTERRUPT_PROGRAMS",
+    "CAN_PASS_SOCKETS",
+    "CAN_REPLACE_PROCESS",
+    "HAS_KERNEL_SANDBOX",
+    "HAS_PROCFS",
+    "HAS_USER_IDS",
+    "PLATFORM",
+    "SUPPORTS_SYSTEMD",
+    "is_root",
+    "program_in",
+    "reload_time_zone",
+    "state_home",
+    "usable_cores",
+    "use_utf8_streams",
+)

@@ -5,12 +5,20 @@ from __future__ import annotations
 import asyncio
 import secrets
 import socket
+import struct
 import sys
+from collections.abc import Iterator
+from ipaddress import IPv6Address
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from vgd_kernel.system import posix
+
 if TYPE_CHECKING:
     import aiohttp
+
+_GET_ADDRESS, _GET_MASK = 0x8915, 0x891B
+"""What Linux's ``ioctl`` is asked for (netdevice(7)); it refuses elsewhere."""
 
 
 def allow_rebinding(listener: socket.socket) -> None:
@@ -29,6 +37,34 @@ def keep_alive(connection: socket.socket, idle_s: int) -> None:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPALIVE, idle_s)
     elif hasattr(socket, "TCP_KEEPIDLE"):
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, idle_s)
+
+
+def interface_addresses() -> Iterator[tuple[str, str, int]]:
+    """Yield interfaces with their addresses, as ``address/bits``, and scopes."""
+    if sys.platform != "linux" or not hasattr(posix, "ioctl"):
+        import psutil  # type: ignore[import-untyped]  # it has no types
+
+        for name, addresses in psutil.net_if_addrs().items():
+            for each in addresses:
+                if each.family == socket.AF_INET and each.netmask:
+                    yield name, f"{each.address}/{each.netmask}", 0
+        return
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
+        for _, name in socket.if_nameindex():
+            given = struct.pack("256s", name.encode()[:15])
+            try:
+                address, mask = (
+                    socket.inet_ntoa(posix.ioctl(asked, what, given)[20:24])
+                    for what in (_GET_ADDRESS, _GET_MASK)
+                )
+            except OSError:
+                continue  # it has none
+            yield name, f"{address}/{mask}", 0
+    table = Path("/proc/net/if_inet6")
+    for line in table.read_text(encoding="utf-8").splitlines() if table.exists() else ():
+        address, index, bits, _, _, name = line.split()
+        found = IPv6Address(int(address, 16))
+        yield name, f"{found}/{int(bits, 16)}", int(index, 16) if found.is_link_local else 0
 
 
 def pipe_address(name: str) -> str:
@@ -63,6 +99,11 @@ def private_connector(address: str) -> aiohttp.BaseConnector:
 
 
 __all__ = (
-    "allow_rebinding", "connect_privately", "keep_alive", "pipe_address", "private_address",
+    "allow_rebinding",
+    "connect_privately",
+    "interface_addresses",
+    "keep_alive",
+    "pipe_address",
+    "private_address",
     "private_connector",
-)  # fmt: skip
+)

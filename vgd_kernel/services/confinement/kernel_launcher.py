@@ -16,8 +16,10 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, TypedDict
 
+from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.services.confinement.view import LOADERS, View, import_path
+from vgd_kernel.system.host import HAS_KERNEL_SANDBOX
 
 if TYPE_CHECKING:
     from vgd_kernel.engine.guard import PolicyGuard
@@ -42,7 +44,13 @@ class Rules(TypedDict):
 
 
 def rules_for(guard: PolicyGuard, environment: Mapping[str, str]) -> Rules:
-    """Return the rules for what a guard allows now. Blocks."""
+    """Return the rules for what a guard allows now. Blocks.
+
+    Raises:
+        SandboxError: This system cannot enforce them.
+    """
+    if not HAS_KERNEL_SANDBOX:
+        raise SandboxError("A sandboxed flow can run a notebook only on Linux.", "refused")
     if guard.output_folder:
         guard.check_path(guard.output_folder, write=True)  # Landlock needs it to exist
     read, written = guard.granted(), guard.granted(write=True)

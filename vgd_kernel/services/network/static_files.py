@@ -23,6 +23,7 @@ from vgd_kernel.system.paths import is_plain_name
 _CHUNK_BYTES = 2**18
 _RANGE = re.compile(r"bytes=(?!-$)(\d{0,18})-(\d{0,18})")
 _TYPES = {
+    ".css": "text/css", ".svg": "image/svg+xml",  # the registry of Windows can say otherwise
     ".js": "application/javascript", ".mjs": "application/javascript", ".map": "application/json",
     ".woff": "font/woff", ".woff2": "font/woff2", ".webp": "image/webp", ".gz": "application/gzip",
 }  # fmt: skip

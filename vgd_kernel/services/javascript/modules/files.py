@@ -15,7 +15,7 @@ from typing import Any
 
 from vgd_kernel.model.js.system_errors import described
 from vgd_kernel.system import posix
-from vgd_kernel.system.files import read_at, write_at
+from vgd_kernel.system.files import BINARY, read_at, write_at
 
 _FLAGS = {
     "r": os.O_RDONLY,
@@ -33,7 +33,7 @@ _CALLS = {"read": "open", "write": "open", "readdir": "scandir", "copy": "copyfi
 
 
 def _open(path: str, flags: str | int, mode: int) -> int:
-    return os.open(path, _FLAGS[flags] if isinstance(flags, str) else flags, mode)
+    return os.open(path, (_FLAGS[flags] if isinstance(flags, str) else flags) | BINARY, mode)
 
 
 def _read(file: str | int, flags: str) -> bytes:

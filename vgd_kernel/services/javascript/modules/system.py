@@ -9,12 +9,11 @@ import platform
 import re
 import signal
 import socket
-import struct
 import sys
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
-from ipaddress import IPv6Address, ip_interface
+from ipaddress import ip_interface
 from pathlib import Path
 from typing import Any
 
@@ -22,9 +21,8 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.system import posix
 from vgd_kernel.system.clock import boot_clock
-
-_GET_ADDRESS, _GET_MASK = 0x8915, 0x891B
-"""What Linux's ``ioctl`` is asked for (netdevice(7)); it refuses elsewhere."""
+from vgd_kernel.system.host import HAS_USER_IDS, PLATFORM
+from vgd_kernel.system.sockets import interface_addresses
 
 
 def _memory(name: str) -> int:
@@ -62,7 +60,7 @@ def _processors() -> list[dict[str, Any]]:
 
 
 def _user() -> dict[str, Any]:
-    if sys.platform == "win32":
+    if not HAS_USER_IDS:
         name, home = getpass.getuser(), str(Path.home())
         return {"uid": -1, "gid": -1, "username": name, "homedir": home, "shell": None}
     found = posix.getpwuid(posix.getuid())
@@ -75,37 +73,9 @@ def _user() -> dict[str, Any]:
     }
 
 
-def _addresses() -> Iterator[tuple[str, str, int]]:
-    """Yield interfaces with their addresses, as ``address/bits``, and scopes."""
-    if sys.platform != "linux":
-        for name, addresses in psutil.net_if_addrs().items():
-            for each in addresses:
-                if each.family == socket.AF_INET and each.netmask:
-                    yield name, f"{each.address}/{each.netmask}", 0
-        return
-    import fcntl
-
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
-        for _, name in socket.if_nameindex():
-            given = struct.pack("256s", name.encode()[:15])
-            try:
-                address, mask = (
-                    socket.inet_ntoa(fcntl.ioctl(asked, what, given)[20:24])
-                    for what in (_GET_ADDRESS, _GET_MASK)
-                )
-            except OSError:
-                continue  # it has none
-            yield name, f"{address}/{mask}", 0
-    table = Path("/proc/net/if_inet6")
-    for line in table.read_text(encoding="utf-8").splitlines() if table.exists() else ():
-        address, index, bits, _, _, name = line.split()
-        found = IPv6Address(int(address, 16))
-        yield name, f"{found}/{int(bits, 16)}", int(index, 16) if found.is_link_local else 0
-
-
 def _interfaces() -> dict[str, list[dict[str, Any]]]:
     found: dict[str, list[dict[str, Any]]] = {}
-    for name, address, scope in _addresses():
+    for name, address, scope in interface_addresses():
         known, hardware = ip_interface(address), Path("/sys/class/net", name, "address")
         told = {
             "address": str(known.ip),
@@ -134,7 +104,7 @@ _SYSTEM: dict[str, Callable[[], Any]] = {
     "loadavg": lambda: list(psutil.getloadavg()),
     "machine": platform.machine,
     "networkInterfaces": _interfaces,
-    "platform": lambda: sys.platform,
+    "platform": lambda: PLATFORM,
     "release": platform.release,
     "signals": lambda: {item.name: item.value for item in signal.Signals},
     "tmpdir": tempfile.gettempdir,
