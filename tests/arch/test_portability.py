@@ -26,6 +26,7 @@ RULES = [
         (),
     ),
     ("use system.sockets.allow_rebinding", r"SO_REUSEADDR", "socket.SO_REUSEADDR", ("/_udp.py",)),
+    ("use system.paths.relative_path", r"path\.relpath\(", "os.path.relpath(a)", ()),
     ("use system.paths.split_command", r"shlex\.split\(", "shlex.split(line)", ()),
     ("use system.process.BROKEN_PIPE", r"suppress\(BrokenPipe", "suppress(BrokenPipeError)", ()),
     ("use system.process.venv_python", r'"bin" / "python|/ "bin/python', 'a / "bin/python"', ()),

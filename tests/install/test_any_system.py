@@ -17,6 +17,7 @@ from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.network.http_server import bind
 from vgd_kernel.system import files, process
+from vgd_kernel.system.clock import utc_datetime
 from vgd_kernel.system.paths import split_command
 
 TEXT = "Łódź 東京"
@@ -90,6 +91,10 @@ def test_a_process_that_is_asked_to_stop_runs_its_handler():
 def test_a_magic_takes_a_path_as_this_system_writes_it():
     plain, spaced = str(Path("flows/new.json")), str(Path("my flows/#1.json"))
     assert split_command(f'diff {plain} "{spaced}"') == ["diff", plain, spaced]
+
+
+def test_a_date_before_1970_can_be_converted():
+    assert utc_datetime(-365 * 86400).isoformat() == "1969-01-01T00:00:00+00:00"
 
 
 def test_files_and_piped_output_are_utf8(tmp_path):

@@ -1,6 +1,6 @@
 """Names as Windows and macOS read them."""
 
-from pathlib import PurePath
+from pathlib import PurePath, PureWindowsPath
 from types import SimpleNamespace
 
 import pytest
@@ -29,6 +29,12 @@ def test_another_spelling_does_not_lead_into_a_forbidden_folder_on_macos(on):
     on("darwin")
     assert paths.may_be_inside(path, folder)
     assert not paths.may_be_inside(PurePath("/Users/Ren\xe9/states"), folder)
+
+
+def test_the_uri_of_a_network_share_has_no_host():
+    assert paths.file_uri(PureWindowsPath(r"\\host\share\a b")) == "file:////host/share/a%20b"
+    assert paths.file_uri(PureWindowsPath(r"C:\a#")) == "file:///C:/a%23"
+    assert paths.file_uri(PurePath("/a?")) == "file:///a%3F"
 
 
 def test_a_backslash_escapes_except_on_windows(on):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
-import os
 import warnings
 from collections.abc import Callable, Iterable, Mapping, Sized
 from functools import partial
@@ -47,6 +46,7 @@ from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData, RetainedMessage
 from vgd_kernel.services.pins import read_pin
+from vgd_kernel.system.paths import relative_path
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -158,7 +158,7 @@ class LiveRun(ExtendedRun):
         types.add(Pinned, replace=True)
         history = job_history(frozen, types)
         if history is not None and file is not None:
-            history.facts["file"] = os.path.relpath(file, history.run_folder)
+            history.facts["file"] = relative_path(file, history.run_folder)
         runnable = _runnable(frozen, types, pins=pins)
         starting = start_run(runnable, types, options, state=path, history=history)
         run = cls(

@@ -1,9 +1,10 @@
-"""The time since the machine started."""
+"""The time since the machine started, and dates before 1970."""
 
 from __future__ import annotations
 
 import sys
 import time
+from datetime import UTC, datetime, timedelta
 
 
 def boot_clock() -> float:
@@ -15,4 +16,14 @@ def boot_clock() -> float:
     return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
-__all__ = ("boot_clock",)
+def utc_datetime(time_s: float) -> datetime:
+    """Like `datetime.fromtimestamp`, which on Windows refuses dates before 1970."""
+    if sys.platform == "win32":
+        return datetime(1970, 1, 1, tzinfo=UTC) + timedelta(seconds=time_s)
+    return datetime.fromtimestamp(time_s, UTC)
+
+
+__all__ = (
+    "boot_clock",
+    "utc_datetime",
+)

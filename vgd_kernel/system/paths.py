@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import sys
 import unicodedata
 from pathlib import PurePath
+from urllib.parse import quote
 
 _SPECIAL_ON_WINDOWS = re.compile(
     r'[\\:*?"<>|\x00-\x1f]|[. ]\Z|\A(con|conin\$|conout\$|prn|aux|nul|(com|lpt)[1-9¹²³]) *(\.|\Z)',
@@ -38,6 +40,20 @@ def _folded(path: PurePath) -> PurePath:
     return PurePath(unicodedata.normalize("NFD", str(path).casefold()))
 
 
+def relative_path(path: PurePath, start: PurePath) -> str:
+    """Return a path to store: with slashes, and absolute if it is on another drive."""
+    try:
+        return PurePath(os.path.relpath(path, start)).as_posix()
+    except ValueError:
+        return path.as_posix()
+
+
+def file_uri(path: PurePath) -> str:
+    """Return an absolute path's URI with an empty host, as SQLite needs for a network share."""
+    text = quote(os.fsencode(path.as_posix()), safe="/:")
+    return f"file://{text}" if text.startswith("/") else f"file:///{text}"
+
+
 def split_command(line: str) -> list[str]:
     """Like `shlex.split`; on Windows, a backslash is part of a path and escapes nothing."""
     words = shlex.shlex(line, posix=True)
@@ -47,4 +63,4 @@ def split_command(line: str) -> list[str]:
     return list(words)
 
 
-__all__ = ("is_plain_name", "may_be_inside", "split_command")
+__all__ = ("file_uri", "is_plain_name", "may_be_inside", "relative_path", "split_command")

@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any, Literal, NamedTuple, Protocol, cast
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.paths import file_uri
 
 STRICT_SINCE = (3, 37, 0)
 """The first SQLite with tables that keep to the types of their columns."""
@@ -67,7 +68,7 @@ def connect(
         sqlite3.Error: The file cannot be opened, or the script fails.
     """
     connection = sqlite3.connect(
-        path if access == "create" else f"{path.absolute().as_uri()}?mode={access}",
+        path if access == "create" else f"{file_uri(path.absolute())}?mode={access}",
         timeout=WAIT_S if wait_s is None else wait_s,
         isolation_level=None if autocommit else "DEFERRED",
         check_same_thread=False,

@@ -9,7 +9,7 @@ import time
 import zlib
 from collections.abc import Callable, Iterator
 from importlib.metadata import version
-from pathlib import Path, PurePath
+from pathlib import Path, PurePath, PureWindowsPath
 from typing import IO, Any
 
 from pydantic import ValidationError
@@ -150,6 +150,11 @@ class Archive:
             raise self._damaged(f"its manifest has no valid {field}") from None
         names = [part.name for part in manifest.parts]
         paths = [PurePath(part.path) for part in manifest.parts]
+        if paths and all(not p.is_absolute() and PureWindowsPath(str(p)).root for p in paths):
+            raise BackupError(
+                f"{self.path} has the paths of another operating system, so restore it on the kind "
+                "of system that created it."
+            )
         is_plain = all(path.is_absolute() and ".." not in path.parts for path in paths)
         if "files" not in names or len(set(names)) < len(names) or not is_plain:
             raise self._damaged("its manifest lists invalid parts")

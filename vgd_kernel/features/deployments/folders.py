@@ -27,7 +27,7 @@ def folder_on_worker(origin: Origin, directory: Path, *, is_local: bool) -> RunF
     path = directory / origin.folder
     if not is_local:
         names = (origin.folder, *origin.renamed_from)
-        copies = (directory / name for name in names if not Path(name).is_absolute())
+        copies = (directory / name for name in names if not Path(name).anchor)
         path = next(filter(Path.is_dir, copies), directory)
     # A new deployment must not write to a file of another flow that happens to have the same name.
     former = {directory / name: ANY_ACCESS for name in origin.former}

@@ -837,7 +837,7 @@ def _find_origin(root: Path, source: str, folder: str) -> Origin:
     directory = _located(root, Path(folder)) if folder else file and file.parent
     if directory is not None and os.path.isdir(directory):  # noqa: PTH112 - never raises
         return Origin(stored_path(file, root) if file else "", stored_path(directory, root))
-    if folder and not Path(folder).is_absolute():
+    if folder and not Path(folder).anchor:
         raise FlowError(
             f'The folder "{folder}" does not exist on the server. Use a path relative to the '
             "server's root folder."

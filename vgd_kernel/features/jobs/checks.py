@@ -375,7 +375,7 @@ def _check_pattern(pattern: str) -> None:
     """
     path = Path(pattern)
     try:
-        if path.is_absolute() or ".." in path.parts:
+        if path.anchor or ".." in path.parts:
             raise ValueError("it is outside the server's root folder")
         next(Path("/dev/null").glob(pattern), None)
     except (ValueError, NotImplementedError) as error:

@@ -217,7 +217,7 @@ class FlowHost:
                     f"{order.epoch} is stale. Another server may be managing the same deployment."
                 )
             origin = Origin.from_json(order.origin)
-            if self._services.get(Policy, TRUSTED).confined and Path(origin.folder).is_absolute():
+            if self._services.get(Policy, TRUSTED).confined and Path(origin.folder).anchor:
                 origin = Origin(deployed_s=origin.deployed_s)  # it may not leave the root folder
             folder = folder_on_worker(origin, Path.cwd(), is_local=order.is_local)
             prepared, own_services = await self._environment_of(order)

@@ -152,7 +152,7 @@ class _Reader:
             )
         if config.reuse == "always":
             self.notes.append(f"{config.notebook} runs every time: no earlier run is reused.")
-        if Path(config.notebook).is_absolute() or ".." in Path(config.notebook).parts:
+        if Path(config.notebook).anchor or ".." in Path(config.notebook).parts:
             self.notes.append(f"{config.notebook} is outside the workflow's folder.")
         tags = (cell.get("metadata", {}).get("tags", ()) for cell in notebook["cells"])
         if any("raises-exception" in each for each in tags):

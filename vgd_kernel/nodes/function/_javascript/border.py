@@ -39,6 +39,7 @@ from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.table_values import own_value
 from vgd_kernel.nodes.function._javascript.needs import MessageUse
 from vgd_kernel.nodes.function._javascript.replicas import Replicas
+from vgd_kernel.system.clock import utc_datetime
 
 _MARK_BYTES = b'"$vgd"'
 _PLAIN = frozenset({str, int, bool})
@@ -257,7 +258,7 @@ class Border:
             case "b":
                 return a2b_base64(value["v"])
             case "d":
-                return datetime.datetime.fromtimestamp((value["v"] or 0) / 1000, datetime.UTC)
+                return utc_datetime((value["v"] or 0) / 1000)
             case "n":
                 return whole(float(value["v"].replace("Infinity", "inf")))
             case "h":
