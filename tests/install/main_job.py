@@ -110,7 +110,8 @@ def canvas():
         send(kind="asset", name="widget.js")
         assert "error" not in frame("asset")
         send(kind="command", command="run")
-        frame("live", f"['{TEXT}']")
+        events = frame("live", "'kind': 'debug'")["events"]
+        assert TEXT in str([event for event in events if event["kind"] == "debug"]), events
     finally:
         client.stop_channels()
         manager.shutdown_kernel(now=True)

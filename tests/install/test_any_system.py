@@ -102,7 +102,9 @@ def test_files_and_piped_output_are_utf8(tmp_path):
     flow.add("inject", once=True, payload=TEXT, payloadType="str") >> flow.add("debug")
     flow.save(file := tmp_path / "city.flow.json")
     assert b"\r" not in file.read_bytes()
-    done = process.run([sys.executable, "-m", "vgd_kernel.cli.main", "run", file], cwd=tmp_path)
+    done = process.run(
+        [sys.executable, "-m", "vgd_kernel.cli.main", "run", "--until-idle", file], cwd=tmp_path
+    )
     assert TEXT.encode() in done.stdout, done.stderr
 
 

@@ -41,8 +41,13 @@ if __name__ == "__main__":
     assert not host.SUPPORTS_SYSTEMD, "this would install a real service"
     os.environ["VGD_STATE_DIR"] = str(Path("state").resolve())
     refuses(SANDBOX, "sandbox", "status")
-    refuses(SANDBOX, "run", flow_file("sandbox", "python", code=CODE))
-    refuses("requires Linux or macOS", "run", flow_file("python environment", "python", code=CODE))
+    refuses(SANDBOX, "run", "--until-idle", flow_file("sandbox", "python", code=CODE))
+    refuses(
+        "requires Linux or macOS",
+        "run",
+        "--until-idle",
+        flow_file("python environment", "python", code=CODE),
+    )
     refuses("requires Linux with systemd", "worker", "install")
     refuses("requires Linux with systemd", "worker", "uninstall")
     refuses("does not support Windows", "serve", "--hub")

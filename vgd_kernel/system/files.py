@@ -229,18 +229,11 @@ def lock_file(file: IO[Any] | int, *, wait: bool = False, per_process: bool = Fa
     Raises:
         OSError: The file system has no locks.
     """
-    if sys.platform == "win32":
+    if not hasattr(posix, "flock"):
         descriptor = file if isinstance(file, int) else file.fileno()
         while not (is_locked := lock_byte(descriptor, _LOCKED_BYTE)) and wait:
             time.sleep(_BUSY_PAUSE_S)
         return is_locked
-    if not hasattr(posix, "flock"):  # a Python without fcntl has only locks per process
-        try:
-            descriptor = file if isinstance(file, int) else file.fileno()
-            os.lockf(descriptor, os.F_LOCK if wait else os.F_TLOCK, 0)
-        except BlockingIOError:
-            return False
-        return True
     try:
         (posix.lockf if per_process else posix.flock)(
             file, posix.LOCK_EX if wait else posix.LOCK_EX | posix.LOCK_NB
@@ -260,8 +253,11 @@ def lock_byte(descriptor: int, position: int) -> bool:
 
             with _positioned(descriptor, position):
                 msvcrt.locking(descriptor, msvcrt.LK_NBLCK, 1)
-        else:
+        elif hasattr(posix, "lockf"):
             posix.lockf(descriptor, posix.LOCK_EX | posix.LOCK_NB, 1, position)
+        else:
+            with _positioned(descriptor, position):
+                os.lockf(descriptor, os.F_TLOCK, 1)
     except (BlockingIOError, PermissionError):
         return False
     return True

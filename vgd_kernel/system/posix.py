@@ -95,4 +95,5 @@ __all__ = (
 for _name in ("fcntl", "grp", "os", "pwd", "resource", "select", "signal", "socket"):
     with suppress(ImportError):
         _module = import_module(_name)
-        globals().update({key: getattr(_module, key) for key in __all__ if hasattr(_module, key)})
+        _keys = set(__all__) - ({"lockf"} if _name == "os" else set())  # not that of fcntl
+        globals().update({key: getattr(_module, key) for key in _keys if hasattr(_module, key)})

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import secrets
 import socket
 import struct
@@ -15,6 +14,8 @@ from typing import TYPE_CHECKING
 from vgd_kernel.system import posix
 
 if TYPE_CHECKING:
+    import asyncio
+
     import aiohttp
 
 _GET_ADDRESS, _GET_MASK = 0x8915, 0x891B
@@ -79,6 +80,8 @@ def private_address(folder: str, name: str) -> str:
 
 async def connect_privately(address: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
     """Connect to a `private_address`."""
+    import asyncio  # sandboxed processes need this module, but no event loop
+
     if sys.platform == "win32":
         loop, reader = asyncio.get_running_loop(), asyncio.StreamReader()
         protocol = asyncio.StreamReaderProtocol(reader)
