@@ -26,7 +26,12 @@ class Selector(asyncio.SelectorEventLoop):
 class Proactor(Selector):
     """The default loop."""
 
-    add_reader = add_writer = unsupported
+    add_writer = unsupported
+
+    def add_reader(self, *arguments):
+        if sys._getframe(1).f_globals["__name__"] != "zmq.asyncio":  # on Windows it uses a thread
+            unsupported()
+        super().add_reader(*arguments)
 
 
 class Policy(asyncio.DefaultEventLoopPolicy):
@@ -41,10 +46,10 @@ def adapt_tornado():
 
     usual = BaseAsyncIOLoop.initialize
 
-    def initialize(self, loop, **options):
-        usual(self, loop, **options)
-        if isinstance(loop, Proactor):
-            self.selector_loop = AddThreadSelectorEventLoop(loop)
+    def initialize(self, asyncio_loop, **options):
+        usual(self, asyncio_loop, **options)
+        if isinstance(asyncio_loop, Proactor):
+            self.selector_loop = AddThreadSelectorEventLoop(asyncio_loop)
 
     BaseAsyncIOLoop.initialize = initialize
 
