@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import tarfile
 import time
 import zlib
 from collections.abc import Callable, Iterator
 from importlib.metadata import version
-from pathlib import Path, PurePath
+from pathlib import Path, PurePath, PureWindowsPath
 from typing import IO, Any
 
 from pydantic import ValidationError
@@ -28,6 +27,7 @@ from vgd_kernel.features.backup.manifest import (
 )
 from vgd_kernel.features.backup.sealing import MAGIC, Unsealer
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.paths import is_plain_name
 
 MOST_MANIFEST_BYTES = 8 * 1024 * 1024
 """That of a hub with 10,000 people has 3 MB."""
@@ -91,7 +91,7 @@ class Archive:
             if member.name == END:
                 break
             part, *below = member.name.split("/")
-            if part not in parts or not all(map(_is_a_name, below)):
+            if part not in parts or not all(map(is_plain_name, below)):
                 raise BackupError(
                     f"{self.path} contains the path {member.name!r}, which points outside its "
                     "folders. It was not created by `vgd backup`. Do not use it."
@@ -150,6 +150,11 @@ class Archive:
             raise self._damaged(f"its manifest has no valid {field}") from None
         names = [part.name for part in manifest.parts]
         paths = [PurePath(part.path) for part in manifest.parts]
+        if paths and all(not p.is_absolute() and PureWindowsPath(str(p)).root for p in paths):
+            raise BackupError(
+                f"{self.path} has the paths of another operating system, so restore it on the kind "
+                "of system that created it."
+            )
         is_plain = all(path.is_absolute() and ".." not in path.parts for path in paths)
         if "files" not in names or len(set(names)) < len(names) or not is_plain:
             raise self._damaged("its manifest lists invalid parts")
@@ -212,12 +217,6 @@ def check_archive(archive: Archive) -> Summary:
         for _ in archive.blocks(member) if member.isreg() else ():
             pass
     return archive.summary()
-
-
-def _is_a_name(text: str) -> bool:
-    """Tell whether a text names an entry of a folder and nothing else, on this system."""
-    is_path_on_windows = os.name == "nt" and ("\\" in text or ":" in text)
-    return text not in ("", ".", "..") and "\0" not in text and not is_path_on_windows
 
 
 __all__ = ("Archive", "check_archive", "open_archive")
