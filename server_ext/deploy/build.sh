@@ -99,7 +99,7 @@ for arch in $arches; do
     echo "$image $size_mb MB"
     if [ "$target" = worker ] && [ "$size_mb" -ge $MOST_WORKER_MB ] && [[ ${options[*]} != *WORKER_EXTRAS=* ]]; then
       echo "build.sh: The worker image is $size_mb MB, and must be under $MOST_WORKER_MB MB." \
-        "Add what workers do not need to image/not-on-workers.txt." >&2
+        "Add what workers do not need to the extra 'full' in pyproject.toml." >&2
       exit 1
     fi
   done

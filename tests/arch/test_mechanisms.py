@@ -32,7 +32,7 @@ MECHANISMS = [
         r"create_subprocess_|\bPopen\(|subprocess\.(run|call|check_\w+)\(|from subprocess import"
         r"|os\.kill(pg)?\(|\.children\(recursive|STATUS_ZOMBIE",
         # these run without the package
-        ("_source_version.py", "confinement/inside/", "operator/home_transfer.py"),
+        ("_source_version.py", "confinement/inside/", "/home_transfer.py", "small_install/"),
     ),
     (
         "system.rpc",

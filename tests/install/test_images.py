@@ -17,7 +17,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from environments import ROOT, call, install, make_environment, share_bytecode
+from environments import ROOT, call
 
 from vgd_kernel.model.libraries import install_command
 
@@ -85,19 +85,6 @@ def test_the_dockerfile_is_clean_and_its_images_run_unprivileged_with_a_health_c
     for target in ("worker", "edge"):
         assert 'CMD ["vgd-health", "9464"]' in stages[target]
         assert "VGD_METRICS_PORT=9464" in stages[target]
-
-
-def test_a_worker_loads_without_what_its_image_leaves_out(wheel, constraints, tmp_path) -> None:
-    programs = make_environment(tmp_path / "worker")
-    without = ("--excludes", DEPLOY / "image/not-on-workers.txt")
-    install(programs, "-c", constraints, *without, f"visualgriddev[telemetry] @ {wheel.as_uri()}")
-    share_bytecode(programs)
-    code = (
-        "import importlib.util, vgd_kernel.app, vgd_kernel.features.deployments.worker.worker\n"
-        "vgd_kernel.app.deployment_services()\n"
-        "print(importlib.util.find_spec('pandas'), importlib.util.find_spec('jupyter_server'))"
-    )
-    assert call(programs / "python", "-c", code, cwd=tmp_path) == "None None\n"
 
 
 def test_the_bill_of_materials_has_every_library_that_is_bundled_for_the_sandbox() -> None:

@@ -24,11 +24,15 @@ interpreter=$(python3 -c 'import sys; print("python%d.%d" % sys.version_info[:2]
 glibc=$(python3 -c 'import platform; print(platform.libc_ver()[1].replace(".", "_"))')
 
 export APT_LISTS=$PWD/apt
-without=/dev/null
-[ "$kind" != worker ] || without=not-on-workers.txt
-if [ "$kind" = worker ] && [[ ,$extras, == *,tables,* ]]; then # that extra builds on these two
-  grep -vxE 'pandas|plotly' not-on-workers.txt >not-with-tables.txt
-  without=not-with-tables.txt
+small_install() { # module, function, paths: a step of the small install, from the wheel itself
+  PYTHONPATH=${wheels[0]} python3 -c "import pathlib, sys; from vgd_kernel.small_install.$1 import $2
+$2(*map(pathlib.Path, sys.argv[1:]))" "${@:3}"
+}
+wheel=${wheels[0]} without=/dev/null
+if [ "$kind" = worker ]; then
+  small_install wheel write_small_wheel "$wheel" small
+  wheel=$PWD/small/${wheel##*/} without=excludes.txt
+  echo etcd3gw >$without # in the extra mesh, for servers that share their state
 fi
 
 # Debian. What is left out only sets packages up, or serves git's commands that are in Perl.
@@ -55,20 +59,14 @@ uv/bin/uv venv --quiet --python python3 --no-python-downloads $venv
 # shellcheck disable=SC2086
 uv/bin/uv pip install --quiet --python $venv/bin/python --only-binary :all: \
   --python-platform "$machine-manylinux_$glibc" --constraints requirements.lock --excludes "$without" \
-  "visualgriddev[$extras] @ file://${wheels[0]}" $python
+  "visualgriddev[$extras] @ file://$wheel" $python
 packages=$venv/lib/$interpreter/site-packages
 printf 'ARGUMENT = "%s"\nEXTRAS = "%s"\n' "$argument" "$extras" >"$packages/_vgd_image.py"
-rm -rf "$packages"/{dask,distributed,jsonschema,pandas,psutil,referencing,tornado,zmq}/{,*/}{test,tests} \
-  $venv/.lock
-find "$packages" \( -name '*.c' -o -name '*.pyx' -o -name '*.pxi' \) -delete
+small_install trimming remove_tests_and_sources "$packages"
+rm -f $venv/.lock
 if [ "$kind" = worker ]; then
   rm -r $venv/share "$packages"/vgd_kernel/notebook/static/{extras,widget}.*
-  # Symbols are 40 MB. Libraries that auditwheel has rewritten may break of it, and stay as they are.
-  LEAVE_OUT="libc6 libgcc-s1 libstdc++6" \
-    ./unpack-debian.sh "$PWD/binutils" "$(dpkg --print-architecture)" "binutils-${machine/_/-}-linux-gnu"
-  LD_LIBRARY_PATH=$(printf '%s:' "$PWD"/binutils/usr/lib/*-linux-gnu) \
-    find "$packages" -name '*.so' -size +200k ! -exec grep -q 'ORIGIN[./]*[^/]*\.libs' {} \; \
-    -exec "binutils/usr/bin/$machine-linux-gnu-strip" --strip-unneeded {} +
+  small_install trimming strip_libraries "$packages"
 fi
 ln -sf "/usr/bin/$interpreter" $venv/bin/python
 printf '%s\n' "home = /usr/bin" "include-system-site-packages = true" >$venv/pyvenv.cfg

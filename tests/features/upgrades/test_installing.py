@@ -34,7 +34,11 @@ async def installed(tmp_path, cache, needs=NOTHING):
     return await install(Versions(tmp_path), "ab", lock, Base.of_process(), cache, timeout_s=600)
 
 
-async def test_the_new_environment_has_the_changes_and_all_other_packages(tmp_path, cache):
+@pytest.mark.parametrize("has_uv", [True, False])
+async def test_the_new_environment_has_the_changes_and_all_other_packages(
+    tmp_path, cache, monkeypatch, has_uv
+):
+    monkeypatch.setattr("vgd_kernel.features.upgrades.installing.has_uv", lambda: has_uv)
     wheel(tmp_path / "index", "visualgriddev", "9", FILES, ["cronsim>=99", "msgspec"])
     wheel(tmp_path / "index", "cronsim", "99")
     result = await installed(tmp_path, cache, NOTHING | {"requirements": ["cronsim>=99"]})

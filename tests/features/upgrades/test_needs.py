@@ -4,6 +4,7 @@ import pytest
 
 from vgd_kernel.features.upgrades.needs import Metadata, find_needs
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.small_install.wheel import small_requirements
 
 OLD = Metadata(
     "1",
@@ -32,6 +33,25 @@ DEVICE = {
 )
 def test_a_device_keeps_its_extras_and_what_it_left_out(requires, unmet):
     assert find_needs(Metadata("2", requires), DEVICE, DEVICE)["requirements"] == unmet
+
+
+@pytest.mark.parametrize("metadata", [small_requirements, list], ids=["installed", "upgraded"])
+@pytest.mark.parametrize(
+    ("added", "unmet"),
+    [
+        ([], ["moved>=2"]),
+        (["frames"], ["frames>=2", "moved>=2"]),
+        (["frames", "lab", "moved"], ["frames>=2", "lab>=2", "moved>=2", "widgets>=2"]),
+    ],
+)
+def test_a_small_install_stays_as_small_as_the_new_version_allows(metadata, added, unmet):
+    def omitting(version, *names):
+        return [line for n in names for line in (f"{n}>={version}", f"{n}; extra == 'full'")]
+
+    old = Metadata("1", metadata(omitting(1, "frames", "lab", "moved")), ["full"])
+    new = Metadata("2", [*omitting(2, "frames", "lab", "widgets"), "moved>=2"])
+    device = {"visualgriddev": old} | dict.fromkeys(added, Metadata("1"))
+    assert find_needs(new, device, device)["requirements"] == unmet
 
 
 def test_only_the_packages_that_stay_limit_the_versions():

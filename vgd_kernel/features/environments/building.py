@@ -6,14 +6,16 @@ import asyncio
 import os
 import shutil
 import sys
-from collections.abc import Mapping
+import sysconfig
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from zipfile import BadZipFile
 
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.index import index_options
-from vgd_kernel.features.environments.locks import Lock
+from vgd_kernel.features.environments.locks import Lock, Wheel
 from vgd_kernel.features.environments.uv import PackageError, run_uv
+from vgd_kernel.system.process import venv_python
 
 
 def missing_wheels(lock: Lock, cache: Cache, skip: Mapping[str, str] | None = None) -> list[str]:
@@ -62,18 +64,36 @@ async def install(
 
 def unpack(lock: Lock, cache: Cache, target: Path) -> None:
     """Install this machine's cached wheels of a lock into a folder, without uv. Blocks."""
+    folders = {"purelib": "", "platlib": "", "data": "", "scripts": "bin", "headers": "include"}
+    scheme = {kind: str(target / name) for kind, name in folders.items()}
+    _unpack(lock.select().values(), cache, scheme, sys.executable, is_compiled=True)
+
+
+def unpack_into_environment(
+    lock: Lock, cache: Cache, folder: Path, skip: Mapping[str, str]
+) -> Path:
+    """Like `unpack`, for a virtual environment; return its ``site-packages``. Blocks."""
+    scheme = sysconfig.get_paths("venv", {"base": str(folder), "platbase": str(folder)})
+    scheme["headers"] = str(folder / "include")
+    _unpack(lock.select(skip).values(), cache, scheme, str(venv_python(folder)), is_compiled=False)
+    return Path(scheme["purelib"])
+
+
+def _unpack(
+    wheels: Iterable[Wheel], cache: Cache, scheme: dict[str, str], python: str, *, is_compiled: bool
+) -> None:
     import installer
     from installer.destinations import SchemeDictionaryDestination
     from installer.exceptions import InstallerError
     from installer.sources import WheelFile
+    from installer.utils import get_launcher_kind
 
-    folders = {"purelib": "", "platlib": "", "data": "", "scripts": "bin", "headers": "include"}
-    scheme = {kind: str(target / name) for kind, name in folders.items()}
     destination = SchemeDictionaryDestination(
-        scheme, sys.executable, "posix", bytecode_optimization_levels=(0,), overwrite_existing=True
-    )
+        scheme, python, get_launcher_kind(), overwrite_existing=True,
+        bytecode_optimization_levels=(0,) if is_compiled else (),
+    )  # fmt: skip
     with cache.workspace() as folder:
-        for wheel in lock.select().values():
+        for wheel in wheels:
             if not cache.has(wheel.sha256):
                 raise PackageError(f"{wheel.file} is damaged in the cache. Restart the flow.")
             _link(cache.blob(wheel.sha256), folder / wheel.file)
@@ -93,4 +113,4 @@ def _link(source: Path, target: Path) -> None:
         shutil.copyfile(source, target)
 
 
-__all__ = ("install", "missing_wheels", "unpack")
+__all__ = ("install", "missing_wheels", "unpack", "unpack_into_environment")

@@ -14,7 +14,7 @@ from pathlib import Path
 from vgd_kernel.features.environments.building import install, missing_wheels, unpack
 from vgd_kernel.features.environments.bundles import Bundle, needs_packages
 from vgd_kernel.features.environments.cache import Cache, file_digest
-from vgd_kernel.features.environments.uv import PackageError, find_uv
+from vgd_kernel.features.environments.uv import PackageError, has_uv
 from vgd_kernel.model.python_environment import Entries, Installation
 from vgd_kernel.system.files import atomic_writer, locked_folder, sync_folder, write_whole
 
@@ -69,7 +69,7 @@ class Prepared:
             if self.packages and not self.packages.is_dir():
                 where = ("--python", sys.executable, "--target", str(work / "packages"))
                 lock = self.bundle.lock
-                if from_index or _has_uv():
+                if from_index or has_uv():
                     await install(
                         lock, self._cache, *where, "--compile-bytecode", from_index=from_index
                     )
@@ -135,12 +135,6 @@ class FixedEnvironment:
         """See `PythonEnvironments`."""
         arguments = self.cache, self.digest, needs_packages(entries)
         return await asyncio.to_thread(lambda: Prepared(*arguments).open())
-
-
-def _has_uv() -> bool:
-    with suppress(PackageError):
-        return bool(find_uv())
-    return False
 
 
 def _digest(file: Path) -> str:

@@ -38,6 +38,13 @@ def find_uv() -> str:
     )
 
 
+def has_uv() -> bool:
+    """Return whether it is installed; the small install and the worker images lack it."""
+    with suppress(PackageError):
+        return bool(find_uv())
+    return False
+
+
 async def run_uv(
     *arguments: str | Path,
     folder: Path | None = None,
@@ -80,4 +87,4 @@ async def run_uv(
     return output.decode()
 
 
-__all__ = ("PackageError", "find_uv", "run_uv")
+__all__ = ("PackageError", "find_uv", "has_uv", "run_uv")

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import sysconfig
+import venv
 from collections.abc import Mapping
 from pathlib import Path
 
 from vgd_kernel.features.environments import building
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock
-from vgd_kernel.features.environments.uv import PackageError, run_uv
+from vgd_kernel.features.environments.uv import PackageError, has_uv, run_uv
 from vgd_kernel.features.upgrades.versions import PROJECT, Base, Installation, Versions
+from vgd_kernel.small_install.trimming import remove_tests_and_sources, strip_libraries
 from vgd_kernel.system.files import link_folder, sync_tree
 from vgd_kernel.system.process import PIPE, describe_exit, last_lines, start
 
@@ -44,8 +47,12 @@ async def install(
     present = await asyncio.to_thread(reusable, lock, base)
     await asyncio.to_thread(versions.remove, id)
     try:
-        await run_uv("venv", "--no-project", "--python", base.python, folder, is_configured=False)
-        await building.install(lock, cache, "--python", python, skip=present)
+        if has_uv():
+            options = ("--no-project", "--python", base.python)
+            await run_uv("venv", *options, folder, is_configured=False)
+            await building.install(lock, cache, "--python", python, skip=present)
+        else:
+            await _install_without_uv(folder, lock, cache, present)
         await asyncio.to_thread(_add_base, folder, base)
         await _check_import(python, timeout_s)
         await asyncio.to_thread(sync_tree, folder)
@@ -55,6 +62,22 @@ async def install(
     new: Mapping[str, str] = {each.name: each.version for each in lock.applicable()}
     hidden = {name: old for name, old in present.items() if new.get(name, old) != old}
     return Installation(id, new[PROJECT], base, fingerprint, hidden)
+
+
+async def _install_without_uv(
+    folder: Path, lock: Lock, cache: Cache, skip: Mapping[str, str]
+) -> None:
+    def unpack() -> None:
+        venv.create(folder, symlinks=Path(sys.executable).is_symlink())
+        site = building.unpack_into_environment(lock, cache, folder, skip)
+        remove_tests_and_sources(site)
+        strip_libraries(site)
+
+    thread = asyncio.get_running_loop().run_in_executor(None, unpack)
+    try:
+        await asyncio.shield(thread)
+    finally:  # when canceled, it must not write into the folder after that is removed
+        await asyncio.wait([thread])
 
 
 def _add_base(folder: Path, base: Base) -> None:

@@ -13,6 +13,7 @@ from packaging.version import InvalidVersion, Version
 
 from vgd_kernel.features.upgrades.versions import PROJECT
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.small_install.wheel import omitted_names, small_requirements
 
 
 class Metadata(NamedTuple):
@@ -77,8 +78,13 @@ def _wanted(new: Metadata, running: Packages) -> set[Requirement]:
         for extra in old.extras
         if all(need.name in running for need in _own_requirements(old, {extra}) - core)
     }
-    left_out = {need.name for need in core} - running.keys()  # as in a slim installation
-    return {need for need in _own_requirements(new, extras) if need.name not in left_out}
+    left_out = ({need.name for need in core} | omitted_names(old.requires)) - running.keys()
+    wanted = _own_requirements(new, extras)
+    if left_out and omitted_names(new.requires):  # the new version defines its small install
+        small = new._replace(requires=small_requirements(new.requires))
+        needed = {need.name for need in _own_requirements(small, extras)}
+        left_out = {need.name for need in wanted} - needed - running.keys()
+    return {need for need in wanted if need.name not in left_out}
 
 
 def find_needs(new: Metadata, running: Packages, base: Packages) -> dict[str, list[str]]:

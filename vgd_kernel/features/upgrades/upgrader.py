@@ -15,7 +15,6 @@ from packaging.specifiers import SpecifierSet
 
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock
-from vgd_kernel.features.environments.uv import find_uv
 from vgd_kernel.features.upgrades.installing import install, reusable
 from vgd_kernel.features.upgrades.needs import Metadata, find_needs, read_packages
 from vgd_kernel.features.upgrades.supervising import INTERRUPTED
@@ -125,7 +124,6 @@ class Upgrader:
         return {"phase": "installed"}
 
     def _plan(self, request: Json) -> dict[str, list[str]]:
-        find_uv()
         python = platform.python_version().rstrip("+")
         if not SpecifierSet(request["python"]).contains(python, prereleases=True):
             raise FlowError(

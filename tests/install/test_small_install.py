@@ -1,0 +1,208 @@
+"""The small install, made by its documented command, as a worker and as ``vgd serve``."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import httpx
+import msgpack._cmsgpack
+import pytest
+from device_flows import TAB, node
+from dialing import served_at
+from environments import UV, call
+from own_wheels import own_wheel
+from patience import server_variables
+from ports import free_port
+from processes import VGD, Processes
+from servers import TOKEN, always_up
+from waiting import wait_until
+from wheels import wheel as tiny_wheel
+
+from vgd_kernel.services.client import Client
+from vgd_kernel.small_install.trimming import strip_libraries
+from vgd_kernel.small_install.wheel import small_requirements
+
+pytestmark = [pytest.mark.install, pytest.mark.timeout(1500)]
+
+LIMIT_MB = 200
+ON_DEVICE = {"labels": {"name": "device"}}
+RULE = {"t": "set", "p": "payload", "pt": "msg", "to": "$sum(payload)", "tot": "jsonata"}
+WHERE = "import sys\nmsg['payload'] = [msg['payload'], sys.prefix]\nreturn msg"
+
+
+def webhook(code=WHERE):
+    return [
+        TAB,
+        node("in", "http in", "js", url="/sum", method="post"),
+        node("js", "function", "jsonata", func="msg.payload = eval('msg.payload.map(n => n * 2)');"
+             "return msg;"),
+        node("jsonata", "change", "python", rules=[RULE]),
+        node("python", "python", "out", code=code),
+        node("out", "http response", wires=[]),
+    ]  # fmt: skip
+
+
+def post(url):
+    def answer():
+        return httpx.post(url, json=[1, 20]).raise_for_status().json()
+
+    with served_at(url):
+        return wait_until(answer, "the webhook", despite=httpx.HTTPError)
+
+
+def small_install(source, folder, **options):
+    """Run the command with a Python that has no packages, and with no program on the PATH."""
+    command = (sys.executable, "-S", source / "vgd_kernel/small_install", folder)
+    return call(*command, cwd=folder.parent, PATH="", **options)
+
+
+def size_mb(folder):
+    size = int(call("du", "-sk", folder, cwd=folder).split()[0]) * 1024 / 1e6
+    sys.stdout.write(f"{folder}: {size:.0f} MB\n")
+    return size
+
+
+@pytest.fixture(scope="module")
+def small(wheel, constraints, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("small") / "my device"
+    small_install(wheel, folder, PIP_CONSTRAINT=str(constraints))
+    return folder
+
+
+@pytest.fixture
+def start(small, tmp_path):
+    """Return a function that starts the small install's ``vgd``."""
+    (home := tmp_path / "device").mkdir()
+    processes = Processes(home)
+    variables = server_variables() | {"PATH": small / "bin", "VGD_STATE_DIR": home / "state"}
+    shell = ("env", "-u", "PYTHONPATH", "-u", "PYTHONDONTWRITEBYTECODE")
+    shell += tuple(f"{name}={value}" for name, value in variables.items())
+    yield lambda *command: processes.start(*shell, *command)
+    processes.end()
+    sys.stdout.writelines(log.read_text() for log in home.glob("*.log"))
+
+
+@pytest.fixture
+def server(start, tmp_path):
+    """Return the client of a full server, which the small install has joined."""
+    (folder := tmp_path / "server").mkdir()
+    variables = {
+        "VGD_STATE_DIR": str(folder / "state"), "VGD_WORKERS": "1",
+        "VGD_JOIN_PORT": str(port := free_port()), "VGD_JOIN_ADDRESS": f"127.0.0.1:{port}",
+        "VGD_SCHEDULER_PORT": str(free_port()), "VGD_PACKAGE_INDEX": str(tmp_path / "index"),
+    }  # fmt: skip
+    tiny_wheel(tmp_path / "index", "meter-driver", "7")
+    call(*VGD, "ca", "init", cwd=folder, **variables)
+    with always_up(folder, os.environ | variables) as served, Client(served.api, TOKEN) as client:
+        wait_until(client.workers, "the server's own worker")
+        join = call(*VGD, "ca", "token", "device", cwd=folder, **variables)
+        start(*join.split(), "--label", "name=device")
+        wait_until(lambda: len(client.workers()) == 2, "the device")
+        yield client
+
+
+def call_deployment(server, name):
+    wait_until(lambda: server.status(name)["state"] == "running", f"{name} to run")
+    return post(wait_until(lambda: server.status(name)["urls"])[0]["url"])
+
+
+def test_it_joins_a_server_and_runs_a_deployed_flow(small, server):
+    server.deploy("sum", webhook(), ON_DEVICE)
+    assert call_deployment(server, "sum") == [42, str(small)]
+    server.deploy("table", [TAB, node("n", "dataframe")], ON_DEVICE)
+    wait_until(lambda: "device lacks pandas. Install" in server.status("table")["reason"])
+    assert size_mb(small) < LIMIT_MB
+
+
+def test_it_serves_a_folder_and_names_what_is_missing(small, start, tmp_path):
+    (tmp_path / "device/flows.json").write_text(json.dumps([*webhook(), node("n", "dataframe")]))
+    start("vgd", "serve", "--port", str(port := free_port()))
+    assert post(f"http://127.0.0.1:{port}/sum") == [42, str(small)]
+    log = tmp_path / "device/process-0.log"
+    wait_until(lambda: 'pip install "visualgriddev[full]"' in log.read_text())
+    assert "pip install pandas" in log.read_text()
+    assert size_mb(small) < LIMIT_MB
+    call(UV, "pip", "check", "--python", small / "bin/python", cwd=tmp_path)
+
+
+@pytest.mark.long
+def test_it_gets_a_flows_packages_and_upgrades_and_stays_small(small, server, tmp_path):
+    server.deploy("table", [TAB, node("n", "dataframe")])
+    wait_until(lambda: server.status("table")["state"] == "running")
+    assert server.status("table")["worker"] != "device"
+
+    code = "import meter_driver\nmsg['payload'] = meter_driver.VERSION\nreturn msg"
+    packages = {"id": "env", "type": "python environment", "packages": ["meter-driver"]}
+    server.deploy("meter", [*webhook(code), packages], ON_DEVICE | {"bring_packages": True})
+    assert call_deployment(server, "meter") == 7
+
+    requires = ["meter-driver", "new-widgets>=1", "new-widgets; extra == 'full'"]
+    for version in ("9.1", "9.2"):
+        server.upgrade_devices(own_wheel(tmp_path, version, None, requires), "device", soak_s=2)
+        upgrade = server.wait_for_upgrade()
+        assert upgrade["state"] == "completed", upgrade
+        assert call_deployment(server, "meter") == 7
+        (folder,) = tmp_path.rglob(f"versions/{upgrade['id']}")
+        added = {path.stem for path in folder.rglob("*.dist-info")}
+        assert added == {f"visualgriddev-{version}", "meter_driver-7"}
+        assert size_mb(folder) < 50
+    assert size_mb(small) < LIMIT_MB
+
+
+@pytest.mark.long
+def test_from_a_clone_it_grows_by_an_extra_and_to_the_full_install(
+    checkout, wheel, constraints, tmp_path
+):
+    def run(program, *arguments):
+        return call(folder / "bin" / program, *arguments, cwd=tmp_path)
+
+    def add(extra):
+        run("pip", "install", "-c", constraints, f"visualgriddev[{extra}]")
+        run("pip", "check")
+        return set(run("pip", "list").split())
+
+    folder = tmp_path / "small"
+    for source in (checkout, wheel):  # the second time, over the first
+        small_install(source, folder, PIP_CONSTRAINT=str(constraints))
+        run("pip", "check")
+        assert size_mb(folder) < LIMIT_MB
+    large = {"pandas", "plotly", "jupyterlab", "uv"}
+    assert add("notify") & {"apprise", *large} == {"apprise"}
+    assert add("tables") & large == {"pandas", "plotly"}
+    assert add("full") >= large
+    assert re.search("@visualgriddev/labextension.*OK", run("jupyter", "labextension", "list"))
+    assert run("python", Path(__file__).with_name("main_job.py")).count("passed: ") >= 4
+
+
+def test_a_folder_with_other_files_is_refused(wheel, tmp_path):
+    (tmp_path / "notes.txt").touch()
+    assert "Choose a new folder" in small_install(wheel, tmp_path, check=False)
+    assert "Cannot install" in small_install(wheel, tmp_path / "notes.txt", check=False)
+    assert [file.name for file in tmp_path.iterdir()] == ["notes.txt"]
+
+
+def test_an_omitted_dependency_keeps_its_range_and_marker_in_each_extra():
+    rest = ["a-b; extra == 'full'", 'a.b; extra == "x"', "a", "a; extra == 'x'"]
+    assert small_requirements(["A_b>=2; os_name == 'nt' or os_name == 'x'", *rest]) == [
+        "A_b>=2; (os_name == 'nt' or os_name == 'x') and extra == 'full'",
+        "A_b>=2; (os_name == 'nt' or os_name == 'x') and extra == 'x'",
+        *rest,
+    ]
+
+
+def test_stripping_keeps_a_library_loadable_and_leaves_other_files_alone(tmp_path):
+    content = Path(shutil.copy(msgpack._cmsgpack.__file__, tmp_path / "cached")).read_bytes()
+    (library := tmp_path / "library.so").hardlink_to(tmp_path / "cached")
+    others = {"cached": content, "data.so": content + b"data", "cut.so": content[:99], "0.so": b""}
+    for name, data in others.items():
+        (tmp_path / name).write_bytes(data)
+    for _ in range(2):
+        strip_libraries(tmp_path)
+    assert library.stat().st_size < len(content)
+    assert [name for name, data in others.items() if (tmp_path / name).read_bytes() != data] == []
+    code = f"import ctypes; ctypes.CDLL({str(library)!r}).PyInit__cmsgpack"
+    subprocess.run([sys.executable, "-c", code], check=True)

@@ -1,0 +1,63 @@
+"""Removes what installed packages never use at run time. Everything blocks."""
+
+from __future__ import annotations
+
+import shutil
+import struct
+from pathlib import Path
+
+_PACKAGES = (
+    "aiohttp", "dask", "distributed", "httptools", "jsonschema", "pandas", "psutil", "referencing",
+    "regex", "selectolax", "tornado", "zmq",
+)  # fmt: skip
+"""Those that are known to work without their tests and C sources."""
+
+_ELF64_LITTLE_ENDIAN = b"\x7fELF\x02\x01"
+_HEADER = struct.Struct("<32xQQ6xHHHH2x")
+_SEGMENT = struct.Struct("<8xQ16xQ")
+
+
+def remove_tests_and_sources(site: Path) -> None:
+    """Delete test suites and C sources from a ``site-packages`` folder."""
+    for package in (site / name for name in _PACKAGES):
+        for pattern in ("test/", "tests/", "*/tests/", "*/*/tests/"):
+            for folder in list(package.glob(pattern)):
+                shutil.rmtree(folder)
+        for file in list(package.rglob("*")):
+            if file.suffix in (".c", ".pyx", ".pxi"):
+                file.unlink()
+
+
+def strip_libraries(site: Path) -> None:
+    """Remove the debug symbols of the Linux libraries in a folder, about 40 MB.
+
+    Like ``sstrip``, it cuts off what follows the last segment, which the loader never reads.
+    Devices seldom have ``strip``, which also damages some libraries that auditwheel has patched.
+    """
+    for file in list(site.rglob("*.so")):
+        if file.is_file() and not file.is_symlink() and (size := _loaded_size(file)):
+            # a copy, because the file may be loaded, or be a hard link into an installer's cache
+            copy = Path(shutil.copy(file, f"{file}.stripped"))
+            with copy.open("r+b") as library:
+                library.truncate(size)
+                for offset, length in ((0x28, 8), (0x3C, 4)):  # there is no section table now
+                    library.seek(offset)
+                    library.write(bytes(length))
+            copy.replace(file)
+
+
+def _loaded_size(file: Path) -> int:
+    """Return where the segments of a library end; 0 if it must stay as it is."""
+    with file.open("rb") as library:
+        header = library.read(_HEADER.size)
+        if len(header) < _HEADER.size or not header.startswith(_ELF64_LITTLE_ENDIAN):
+            return 0
+        segments_at, sections_at, step, segments, section_size, sections = _HEADER.unpack(header)
+        if not segments or sections_at + section_size * sections != file.stat().st_size:
+            return 0  # already stripped, or something was appended
+        library.seek(segments_at)
+        ends = [sum(_SEGMENT.unpack_from(library.read(step))) for _ in range(segments)]
+        return int(max(library.tell(), *ends))
+
+
+__all__ = ("remove_tests_and_sources", "strip_libraries")
