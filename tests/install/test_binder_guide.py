@@ -51,9 +51,10 @@ class Binder:
             VGD_STATE_DIR=str(folder / "state"), VGD_HTTP_PORT=str(self._http_port),
             PATH=f"{programs}:{link_base_programs(folder / 'base')}",
         )  # fmt: skip
+        self.log = folder / "jupyterlab.log"
         self.server = Jupyter(
             (str(ROOT / "binder/start"), "jupyter", "lab"), url=self._url, token=TOKEN,
-            root=self.root, environment=variables, log=folder / "jupyterlab.log",
+            root=self.root, environment=variables, log=self.log,
         )  # fmt: skip
 
     def memory_mb(self):
@@ -114,4 +115,5 @@ async def test_a_notebook_runs_within_the_memory_of_binder(binder, name):
         await asyncio.wait([run], timeout=0.25)
     sys.stdout.write(f"\nPeak memory of {name}: {peak_mb} MB\n")
     run.result()
+    assert "exited with code 1" not in binder.log.read_text("utf-8")
     assert peak_mb < MEMORY_LIMIT_MB

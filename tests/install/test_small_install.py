@@ -1,4 +1,4 @@
-"""The small install, made by its documented command, as a worker and as ``vgd serve``."""
+"""The small install as a worker and as ``vgd serve``."""
 
 import json
 import os
@@ -13,7 +13,7 @@ import msgpack._cmsgpack
 import pytest
 from device_flows import TAB, node
 from dialing import served_at
-from environments import UV, call
+from environments import UV, call, install, make_environment
 from own_wheels import own_wheel
 from patience import server_variables
 from ports import free_port
@@ -23,8 +23,8 @@ from waiting import wait_until
 from wheels import wheel as tiny_wheel
 
 from vgd_kernel.services.client import Client
-from vgd_kernel.small_install.trimming import strip_libraries
-from vgd_kernel.small_install.wheel import small_requirements
+from vgd_kernel.small_install.trimming import remove_tests_and_sources, strip_libraries
+from vgd_kernel.small_install.wheel import small_requirements, write_small_wheel
 
 pytestmark = [pytest.mark.install, pytest.mark.timeout(1500)]
 
@@ -67,10 +67,26 @@ def size_mb(folder):
 
 
 @pytest.fixture(scope="module")
-def small(wheel, constraints, tmp_path_factory):
+def by_command(wheel, constraints, tmp_path_factory):
     folder = tmp_path_factory.mktemp("small") / "my device"
     small_install(wheel, folder, PIP_CONSTRAINT=str(constraints))
     return folder
+
+
+@pytest.fixture(scope="module")
+def by_uv(wheel, constraints, tmp_path_factory):
+    """The same steps as the worker image takes them, in a fraction of pip's time."""
+    programs = make_environment(folder := tmp_path_factory.mktemp("small"))
+    install(programs, "-c", constraints, write_small_wheel(wheel, tmp_path_factory.mktemp("wheel")))
+    (site,) = folder.glob("lib/*/site-packages")
+    remove_tests_and_sources(site)
+    strip_libraries(site)
+    return folder
+
+
+@pytest.fixture(params=["by_uv", pytest.param("by_command", marks=pytest.mark.long)])
+def small(request):
+    return request.getfixturevalue(request.param)
 
 
 @pytest.fixture
@@ -130,6 +146,7 @@ def test_it_serves_a_folder_and_names_what_is_missing(small, start, tmp_path):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("small", ["by_command"], indirect=True)
 def test_it_gets_a_flows_packages_and_upgrades_and_stays_small(small, server, tmp_path):
     server.deploy("table", [TAB, node("n", "dataframe")])
     wait_until(lambda: server.status("table")["state"] == "running")
@@ -150,6 +167,10 @@ def test_it_gets_a_flows_packages_and_upgrades_and_stays_small(small, server, tm
         added = {path.stem for path in folder.rglob("*.dist-info")}
         assert added == {f"visualgriddev-{version}", "meter_driver-7"}
         assert size_mb(folder) < 50
+    call(small / "bin/vgd", "--help", cwd=tmp_path)
+    call(small / "bin/pip", "check", cwd=tmp_path)
+    (package,) = small.glob("lib/*/site-packages/vgd_kernel")
+    call(small / "bin/python", "-m", "compileall", "-q", package, cwd=tmp_path)
     assert size_mb(small) < LIMIT_MB
 
 

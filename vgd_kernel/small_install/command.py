@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import argparse
-import shutil
 import subprocess
 import sys
 import sysconfig
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from vgd_kernel.small_install.trimming import remove_tests_and_sources, strip_libraries
+from vgd_kernel.small_install.trimming import remove_tests_and_sources, strip_libraries, zip_pip
 from vgd_kernel.small_install.wheel import write_small_wheel
 
 _MARKER = "vgd-small-install"
@@ -49,8 +48,8 @@ def _install(source: Path, folder: Path) -> None:
     programs, site = Path(paths["scripts"]), Path(paths["purelib"])
     python = (programs / "python", "-I")
     pip = (*python, "-B", "-m", "pip", "--disable-pip-version-check", "--no-cache-dir")
-    if not (site / "pip").is_dir():
-        if any(folder.glob("lib/*/site-packages/pip")):
+    if not any(site.glob("pip-*.dist-info")):
+        if any(folder.glob("lib/*/site-packages/pip-*.dist-info")):
             sys.exit(f"{folder} was created with another version of Python. Choose a new folder.")
         _step(f"Creating {folder}", sys.executable, "-I", "-m", "venv", folder)
         if (site / "setuptools").is_dir():  # only Python 3.11 adds it
@@ -63,8 +62,7 @@ def _install(source: Path, folder: Path) -> None:
         _step("Installing the packages", *pip, "install", "--no-compile", "--prefer-binary", wheel)
     remove_tests_and_sources(site)
     strip_libraries(site)
-    for bytecode in list(site.glob("pip/**/__pycache__")):
-        shutil.rmtree(bytecode)
+    zip_pip(site)
     _step("Checking the installation", *python, "-c", _CHECK)
     sys.stdout.write(
         f"Installed. Add {programs} to your PATH, and then run `vgd serve flows.json`, or the "

@@ -28,6 +28,16 @@ def remove_tests_and_sources(site: Path) -> None:
                 file.unlink()
 
 
+def zip_pip(site: Path) -> None:
+    """Have pip run from an archive, which takes 2 MB instead of 16."""
+    if (site / "pip").is_dir():
+        for bytecode in list(site.glob("pip/**/__pycache__")):
+            shutil.rmtree(bytecode)
+        shutil.make_archive(str(site / "pip"), "zip", site, "pip")
+        (site / "pip.pth").write_text("pip.zip\n", "ascii")
+        shutil.rmtree(site / "pip")
+
+
 def strip_libraries(site: Path) -> None:
     """Remove the debug symbols of the Linux libraries in a folder, about 40 MB.
 
@@ -60,4 +70,4 @@ def _loaded_size(file: Path) -> int:
         return int(max(library.tell(), *ends))
 
 
-__all__ = ("remove_tests_and_sources", "strip_libraries")
+__all__ = ("remove_tests_and_sources", "strip_libraries", "zip_pip")

@@ -69,4 +69,4 @@ def _small_metadata(text: str) -> str:
     return "\n".join([*lines, "", description])
 
 
-__all__ = ("omitted_names", "small_requirements", "write_small_wheel")
+__all__ = ("FULL", "omitted_names", "small_requirements", "write_small_wheel")

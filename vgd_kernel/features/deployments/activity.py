@@ -13,6 +13,7 @@ import itertools
 import mmap
 import os
 import sys
+import tempfile
 import threading
 from pathlib import Path
 
@@ -46,7 +47,7 @@ class Activity:
         self._thread.offset = 0
         if sys.platform == "linux":
             with contextlib.suppress(OSError):
-                self._share(self._replace_file(key) if key else os.memfd_create(_NAME))
+                self._share(self._replace_file(key) if key else _anonymous_file())
 
     def _replace_file(self, key: str) -> int:
         path = _SHARED_MEMORY / f"{_NAME}-{posix.getuid()}-{key}"
@@ -115,6 +116,14 @@ class ActivityReader:
         if self._descriptor is not None:
             os.close(self._descriptor)
             self._descriptor = None
+
+
+def _anonymous_file() -> int:
+    if create := getattr(os, "memfd_create", None):  # conda-forge's Python lacks it
+        return int(create(_NAME))
+    descriptor, path = tempfile.mkstemp(prefix=_NAME, dir=_SHARED_MEMORY)
+    Path(path).unlink()
+    return descriptor
 
 
 def _active(record: bytes) -> frozenset[str]:

@@ -13,7 +13,7 @@ from packaging.version import InvalidVersion, Version
 
 from vgd_kernel.features.upgrades.versions import PROJECT
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.small_install.wheel import omitted_names, small_requirements
+from vgd_kernel.small_install.wheel import FULL, omitted_names, small_requirements
 
 
 class Metadata(NamedTuple):
@@ -79,7 +79,7 @@ def _wanted(new: Metadata, running: Packages) -> set[Requirement]:
         if all(need.name in running for need in _own_requirements(old, {extra}) - core)
     }
     left_out = ({need.name for need in core} | omitted_names(old.requires)) - running.keys()
-    wanted = _own_requirements(new, extras)
+    wanted = _own_requirements(new, extras - {FULL})  # which only repeats names
     if left_out and omitted_names(new.requires):  # the new version defines its small install
         small = new._replace(requires=small_requirements(new.requires))
         needed = {need.name for need in _own_requirements(small, extras)}

@@ -251,7 +251,8 @@ class EmbeddedCluster:
         was_ready = not greeting.cancel()
         is_expected = self._closing.is_set() or name not in self._names
         level = logging.INFO if is_expected else logging.WARNING
-        logger.log(level, "Worker %s exited with code %d", name, code)
+        logs = self._folder / "logs"
+        logger.log(level, "Worker %s exited with code %d. Its log is in %s", name, code, logs)
         return was_ready and code == -KILL
 
     async def _end_of(self, process: psutil.Process) -> None:
