@@ -12,6 +12,7 @@ import contextlib
 import itertools
 import mmap
 import os
+import tempfile
 import threading
 from pathlib import Path
 
@@ -45,8 +46,8 @@ class Activity:
         self._thread = threading.local()
         self._thread.offset = 0
         if HAS_PROCFS:
-            with contextlib.suppress(OSError, AttributeError):  # old C libraries have no memfd
-                self._share(self._replace_file(key) if key else posix.memfd_create(_NAME))
+            with contextlib.suppress(OSError):
+                self._share(self._replace_file(key) if key else _anonymous_file())
 
     def _replace_file(self, key: str) -> int:
         path = _SHARED_MEMORY / f"{_NAME}-{posix.getuid()}-{key}"
@@ -115,6 +116,14 @@ class ActivityReader:
         if self._descriptor is not None:
             os.close(self._descriptor)
             self._descriptor = None
+
+
+def _anonymous_file() -> int:
+    if create := getattr(os, "memfd_create", None):  # conda-forge's Python lacks it
+        return int(create(_NAME))
+    descriptor, path = tempfile.mkstemp(prefix=_NAME, dir=_SHARED_MEMORY)
+    Path(path).unlink()
+    return descriptor
 
 
 def _active(record: bytes) -> frozenset[str]:
