@@ -9,6 +9,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
+import jupyter_server
 from jupyter_server.extension.application import ExtensionApp
 from jupyter_server.utils import url_path_join
 from traitlets import Unicode
@@ -70,6 +71,10 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         observe_saves(self.serverapp.contents_manager)
         self.settings["vgd_intake"] = FileIntake(self.serverapp, hub_token)
         self.settings["vgd_audit"] = cache(lambda: AuditLog(state_folder(settings(), self._root)))
+        if jupyter_server.version_info < (2, 15):  # it has no start hook
+            app = self.serverapp
+            start = partial(self._start_jupyter_server_extension, app)
+            app.io_loop.add_callback(getattr(app, "_post_start", start))
 
     def _log_with_the_server(self, settings: Callable[[], Settings]) -> None:
         """Have the server's log get what the platform says: notices of jobs stand there."""

@@ -11,6 +11,7 @@ import sys
 import threading
 from typing import Any
 
+from jupyter_server import version_info
 from jupyter_server.log import log_request
 from jupyter_server.serverapp import ServerApp
 from traitlets.config import Config
@@ -24,6 +25,8 @@ from vgd_server.local_users import LocalUsers
 
 REFUSED = 400
 """HTTP status from which on a request has failed."""
+
+_WITHOUT_METRICS = {"record_prometheus_metrics": False} if version_info >= (2, 16) else {}
 
 
 class OwnerLog(logging.Handler):
@@ -60,7 +63,17 @@ class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no typ
         """Look for no further extensions."""
 
     async def _post_start(self) -> None:
-        await super()._post_start()
+        try:
+            for extension in self.extension_manager.extension_apps["vgd_server"]:
+                await extension._start_jupyter_server_extension(self)
+        except Exception:  # Jupyter would continue, and the owner would announce its address
+            self.log.exception("The server extension failed to start.")
+            self.stop()
+        else:
+            self.announce()
+
+    def announce(self) -> None:
+        """Tell the owner that the server works, and end with the owner."""
         gc.freeze()
         gc.enable()
         sys.stdout.write(json.dumps({"url": self.connection_url}) + "\n")
@@ -76,7 +89,7 @@ class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no typ
 def log_refusal(handler: Any) -> None:
     """Log a request that was refused or failed; the others cost a tenth of their time to log."""
     if handler.get_status() >= REFUSED:
-        log_request(handler, record_prometheus_metrics=False)
+        log_request(handler, **_WITHOUT_METRICS)
 
 
 def configure(order: Order, state: str) -> Config:
@@ -89,6 +102,7 @@ def configure(order: Order, state: str) -> Config:
     config.ServerApp.open_browser = False
     config.ServerApp.allow_root = True
     config.ServerApp.jpserver_extensions = {"vgd_server": True}
+    config.ServerApp.reraise_server_extension_failures = True
     config.ServerApp.log_level = "WARN"
     if order.tells:
         config.ServerApp.logging_config = {

@@ -348,7 +348,19 @@ paths:
                 additionalProperties: false
                 properties:
                   types: {type: array, items: {$ref: "#/components/schemas/NodeType"}}
+                  load_error: {type: string, description: "Which node types failed to load, and why. Absent if all loaded."}
         "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /software:
+    get:
+      summary: Get the versions with which the server runs deployments and jobs.
+      operationId: getSoftware
+      x-permission: flows:read
+      parameters:
+        - {name: module, in: query, schema: {type: array, items: {type: string}}, description: The top-level Python modules to look up.}
+        - {name: type, in: query, schema: {type: array, items: {type: string}}, description: The node types to look up.}
+      responses:
+        "200": {description: The versions., content: {application/json: {schema: {$ref: "#/components/schemas/Software"}}}}
         "403": {$ref: "#/components/responses/Refused"}
   /starters:
     get:
@@ -3121,6 +3133,16 @@ components:
         name: {type: string}
         tab: {type: string}
         text: {type: string}
+    Software:
+      type: object
+      required: [id, version, python, modules, types]
+      additionalProperties: false
+      properties:
+        id: {type: string, description: The same for all processes of one installation and version.}
+        version: {type: string, description: The version of VisualGridDev.}
+        python: {type: string, description: The major and minor version of Python.}
+        modules: {type: object, additionalProperties: {type: string}, description: The version of each requested module that is installed.}
+        types: {type: array, items: {$ref: "#/components/schemas/NodeType"}, description: The requested node types that are installed.}
     Me:
       type: object
       required: [username, name, permissions, space]

@@ -43,14 +43,11 @@ def serve(host: str, folder: Path, *, has_authority: bool) -> None:
     if has_authority:
         ensure_authority()
     sys.modules["rfc3987_syntax"] = None  # type: ignore[assignment]  # see vgd_server.headless
-    from jupyter_server.serverapp import ServerApp
-
     from vgd_kernel.services.telemetry.logs import json_handler
     from vgd_server.headless_app import HeadlessApp, configure
 
     class PodApp(HeadlessApp):
-        async def _post_start(self) -> None:
-            await ServerApp._post_start(self)
+        def announce(self) -> None:
             handler = json_handler() if as_json else logging.StreamHandler()
             for name in ("vgd_kernel", "vgd_server"):
                 logging.getLogger(name).handlers = [handler]

@@ -3,6 +3,6 @@
 TASKS = {
     "common": ("run", "check"),
     "flows": ("nodes", "test", "draw", "diff", "merge", "flows"),
-    "admin": ("secret", "sandbox", "state"),
+    "admin": ("doctor", "secret", "sandbox", "state"),
     "extend": ("new", "publish", "completion"),
 }

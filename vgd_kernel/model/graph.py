@@ -55,6 +55,17 @@ CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
 
 def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
     """Return the finding for an entry whose type is not installed; names its package if known."""
+    if failure := registry.failure(str(entry["type"])):
+        return Problem(
+            severity="error",
+            node=str(entry["id"]),
+            type=str(entry["type"]),
+            field="type",
+            seen=f'Node type "{entry["type"]}" is installed but failed to load',
+            expected="",
+            action=f"The node is skipped and the rest of the flow runs. {failure}",
+            code="unknown-type",
+        )
     known = package_of(str(entry["type"]))
     owner, _, plain = str(entry["type"]).partition(":")
     package = (

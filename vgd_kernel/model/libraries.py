@@ -34,6 +34,25 @@ def install_command(extra: str) -> str:
     return f"server_ext/deploy/build.sh --build-arg {image.ARGUMENT}={extras} and use the new image"
 
 
+def is_missing(error: ImportError) -> bool:
+    """Return whether a package is not installed, as opposed to installed and failing to load."""
+    package = (error.name or "").partition(".")[0]
+    if not (package and isinstance(error, ModuleNotFoundError)):
+        return False
+    module = sys.modules.get(package)  # a namespace package, such as google, has no file
+    return not (_is_there(package) if module is None else getattr(module, "__file__", None))
+
+
+def import_failure(error: ImportError, extra: str) -> str:
+    """Return the cause and the remedy for a failed import of a library of an extra."""
+    if is_missing(error):
+        return f"{error.name} is not installed. Run {install_command(extra)}."
+    return (
+        f"An installed package failed to load: {error}. Run `vgd doctor` to check its version, or "
+        f"{install_command(extra)}."
+    )
+
+
 def need_libraries(spec: NodeSpec, node: str) -> None:
     """Look for the modules that a node type names, without importing them.
 
@@ -81,4 +100,11 @@ def _load(name: str) -> None:
         import_module(name)
 
 
-__all__ = ("install_command", "is_image", "load_beside", "need_libraries")
+__all__ = (
+    "import_failure",
+    "install_command",
+    "is_image",
+    "is_missing",
+    "load_beside",
+    "need_libraries",
+)

@@ -28,6 +28,8 @@ class NodePackages:
         broken: Module to what is wrong with it, of those that were asked for so far.
     """
 
+    _REMEDY = "Fix or uninstall the package, or install its dependencies."
+
     def __init__(self, packages: Iterable[str]) -> None:
         """Take the names of the packages, in palette order; nothing is imported yet."""
         self.broken: dict[str, str] = {}
@@ -48,9 +50,12 @@ class NodePackages:
 
     def has_failed(self, type: str) -> bool:
         """Tell whether a module that defines a node and is named after a type failed to import."""
-        if not self.broken:
-            return False
-        return any(name in self.broken and _defines_node(name) for name in self._named_after(type))
+        return bool(self.broken and self.failure(type))
+
+    def failure(self, type: str) -> str:
+        """Return why the module that is named after a type failed to import; empty if none did."""
+        names = (name for name in self._named_after(type) if name in self.broken)
+        return next((self.broken[name] for name in names if _defines_node(name)), "")
 
     def _named_after(self, type: str) -> Iterator[str]:
         file = re.sub(r"\W", "_", type)
@@ -92,7 +97,7 @@ class NodePackages:
         except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a package
             self.broken[name] = (
                 f'Could not import the node types of "{name}": {type(error).__name__}: {error}. '
-                "Fix or uninstall the package, or install its dependencies."
+                + self._REMEDY
             )
             return None
 

@@ -90,7 +90,7 @@ def why_bound(entry: Entry, *, in_subflow: bool) -> str:
         if (key in _CODE and _COMPUTED.search(text)) or "$eval" in text:
             return "computes names at run time, so its dependencies are unknown"
     is_python = kind == "python" or entry.get("language") == "python"
-    for module in _imports(entry) if is_python else ():
+    for module in imported_modules(entry) if is_python else ():
         if module not in _STATELESS_MODULES:
             return f"imports {module}, where other nodes may store values"
     return ""
@@ -106,7 +106,8 @@ def uses_global(entry: Entry, *, in_subflow: bool) -> bool:
     return False
 
 
-def _imports(entry: Entry) -> Iterator[str]:
+def imported_modules(entry: Entry) -> Iterator[str]:
+    """Yield the top-level modules that a node's code imports."""
     for key in _CODE:
         for source, names in _IMPORT.findall(str(entry.get(key) or "")):
             for name in [source] if source else names.split(","):
@@ -120,4 +121,12 @@ def calls_by_name(entry: Entry) -> bool:
     return any("linkcall" in str(entry.get(key) or "") for key in _CODE)
 
 
-__all__ = ("calls_by_name", "is_copied", "is_variable", "texts_in", "uses_global", "why_bound")
+__all__ = (
+    "calls_by_name",
+    "imported_modules",
+    "is_copied",
+    "is_variable",
+    "texts_in",
+    "uses_global",
+    "why_bound",
+)

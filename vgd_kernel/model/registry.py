@@ -116,6 +116,20 @@ class Registry:
             {**self._builtin.broken, **self._packages.broken, **self.guests.broken}
         )
 
+    def failure(self, type: str) -> str:
+        """Return why a requested type failed to load; empty if it loaded or is not installed."""
+        plain = type.rpartition(":")[2]
+        return self._packages.failure(plain) or self._builtin.failure(plain)
+
+    def load_error(self) -> str:
+        """Return one message about the Python modules that have failed to load; empty if none."""
+        errors = [*self._builtin.broken.values(), *self._packages.broken.values()]
+        return (
+            f"Some node types failed to load; `vgd doctor` lists them. {errors[0]}"
+            if errors
+            else ""
+        )
+
     def get(self, type: str) -> type[Node] | None:
         """Return the class of a plain or qualified type name, None when it is unknown here."""
         if type in self._classes:
@@ -237,6 +251,8 @@ def _installed_guests() -> GuestTypes:
 
 class _BuiltinPackages(NodePackages):
     """The palette lists built-in types by category and name, wherever they are defined."""
+
+    _REMEDY = "Run `vgd doctor` to check the versions of the installed packages."
 
     @cached_property
     def classes(self) -> Mapping[str, type[Node]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.palette import palette
@@ -31,6 +32,8 @@ class Canvas(Desk):
         )
         super().__init__(flow, self.widget.post)
         self.questions.add({"palette.reload": self._reload_palette})
+        if error := flow.registry.load_error():
+            logging.getLogger(__name__).error("%s", error)  # appears above the canvas
 
     async def _reload_palette(self) -> None:
         """Show the node types anew, after packages were installed or removed."""

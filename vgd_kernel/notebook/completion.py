@@ -273,6 +273,10 @@ def _nodes(document: FlowDocument) -> list[str]:
 
 def register(shell: Any) -> None:
     """Have an IPython shell complete by this, and show the help of node methods; once."""
+    import IPython
+
+    if IPython.version_info < (8, 6):  # its matchers see only one word, as in Colab
+        return
     from IPython.core.completer import SimpleCompletion, context_matcher
 
     if any(getattr(each, "matcher_identifier", "") == "vgd" for each in shell.Completer.matchers):

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import logging
 import sys
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.drawing import draw
 from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.libraries import import_failure, is_missing
 from vgd_kernel.model.secretless import without_secrets
 from vgd_kernel.notebook.drawn.record import FLOW_MIME
 
@@ -46,7 +48,10 @@ def output_of(flow: Flow) -> tuple[dict[str, Any], dict[str, Any]]:
         return saved_output(flow), {}
     try:
         shown, metadata = flow.canvas.mimebundle()
-    except ImportError:  # an edge worker has no Jupyter
+    except ImportError as error:
+        if not is_missing(error) or error.name != "anywidget":  # an edge worker has no Jupyter
+            reason = import_failure(error, "full")
+            logging.getLogger(__name__).error("The canvas is only a picture: %s", reason)
         return saved_output(flow), {}
     return {**shown, **saved_output(flow)}, metadata
 

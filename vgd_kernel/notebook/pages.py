@@ -12,8 +12,9 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 from weakref import WeakValueDictionary
 
-import comm
 from comm.base_comm import BaseComm
+
+from vgd_kernel.notebook.comms import comm_manager
 
 TARGET = "vgd.canvas"
 
@@ -38,7 +39,7 @@ class Pages:
         self._receive = receive
         self._pages: list[BaseComm] = []
         _ALL[widget] = self
-        comm.get_comm_manager().register_target(TARGET, _opened)
+        comm_manager().register_target(TARGET, _opened)
 
     def open(self, page: BaseComm) -> None:
         """Serve one more page."""

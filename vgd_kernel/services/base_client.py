@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
@@ -181,6 +181,10 @@ class BaseClient:
         query = {"folder": folder} if folder else {}
         return list(self._call("GET", "palette", params=query)["types"])
 
+    def software(self, *, modules: Sequence[str] = (), types: Sequence[str] = ()) -> Json:
+        """Return the server's versions, and what it has of some modules and node types."""
+        return self._call("GET", "software", params={"module": [*modules], "type": [*types]})
+
     def flows(self) -> list[Json]:
         """Return the flow files of the server: ``{path, name, modified}``."""
         answer = self._call("GET", "flows")
@@ -299,7 +303,8 @@ def _refusal(url: str, answer: httpx.Response) -> ServerError:
     elif status == 404:
         text = (
             f"The Jupyter server at {url} does not have the VisualGridDev server extension. "
-            "Install visualgriddev there and restart it."
+            "Install visualgriddev there and restart it. If it is installed, `vgd doctor` there "
+            "and the server's log show why it failed to load."
         )
     else:
         text = f"The Jupyter server at {url} returned status {status}. See its log."

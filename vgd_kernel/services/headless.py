@@ -138,8 +138,8 @@ class HeadlessServer:
             reason = last_lines(self._log.read()) or "no message"
             self.close()
             raise ServerError(
-                f"The headless Jupyter server did not start on 127.0.0.1: {reason}. Check that "
-                "jupyter_server is installed."
+                f"The server for jobs and deployments did not start on {order.host}: {reason}. "
+                "Run `vgd doctor` to check this installation."
             )
         self.place = ServerPlace(place, order.token)
         atexit.register(self.close)
@@ -207,7 +207,7 @@ async def keep_running(start: Callable[[], HeadlessServer]) -> None:
                 await asyncio.to_thread(server.close)
             logger.warning("The process that runs jobs and deployments exited with code %d", code)
         except ServerError as error:
-            logger.warning("%s", error)
+            logger.error("%s", error)
         lived_s = time.monotonic() - began
         short_lives = 0 if lived_s > START_LIMIT_S else short_lives + 1
         await asyncio.sleep(backoff_s(short_lives, 0.5, LONGEST_PAUSE_S))

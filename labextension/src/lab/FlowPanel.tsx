@@ -151,7 +151,8 @@ export class FlowPanel extends ReactWidget {
       this.live.setBanner(
         `The VisualGridDev server extension is not responding: ${reason} You can edit and save, but ` +
           'node types and deployments require it. Enable it with ' +
-          '`jupyter server extension enable vgd_server`, restart the server and reload this page.'
+          '`jupyter server extension enable vgd_server`, restart the server and reload this page. ' +
+          'If it is enabled, `vgd doctor` shows why it failed to load.'
       );
       return;
     }

@@ -43,7 +43,8 @@ class PaletteHandler(VGDHandler):
         """Return every node type with its form."""
         registry = folder_types(self, self.get_query_argument("folder", ""))
         types = await asyncio.to_thread(palette, registry)
-        self.answer({"types": types})
+        error = registry.load_error()
+        self.answer({"types": types, **({"load_error": error} if error else {})})
 
 
 ROUTES = [("/palette", PaletteHandler)]

@@ -12,7 +12,7 @@ from urllib.parse import parse_qsl, unquote
 
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.guard import host_of
-from vgd_kernel.model.libraries import install_command
+from vgd_kernel.model.libraries import import_failure
 from vgd_kernel.model.secrecy import SHOWN, conceal
 
 TIMEOUT_S = 120.0
@@ -73,9 +73,9 @@ class Destination:
         """
         try:
             from apprise import Apprise, AppriseAsset
-        except ImportError:
+        except ImportError as error:
             raise FlowError(
-                f"This notification needs Apprise. Run: {install_command('notify')}"
+                f"This notification needs Apprise. {import_failure(error, 'notify')}"
             ) from None
         logging.getLogger("apprise").propagate = False  # its records quote parts of URLs
         self._url = url = url.strip().removeprefix(PREFIX)

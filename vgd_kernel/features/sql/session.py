@@ -18,7 +18,7 @@ from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, parse_script
 from vgd_kernel.features.sql.usage import summed_columns
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.libraries import install_command
+from vgd_kernel.model.libraries import import_failure
 
 ResultT = TypeVar("ResultT")
 
@@ -119,9 +119,7 @@ class Session:
         try:
             self._driver = self._load()
         except ImportError as error:
-            raise SqlError(
-                f"{error.name} is not installed. Run {install_command('sql')}."
-            ) from None
+            raise SqlError(import_failure(error, "sql")) from None
 
     def _load(self) -> Driver:
         if self.database.engine == "sqlite":

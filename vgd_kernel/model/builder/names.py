@@ -99,6 +99,8 @@ def resolve_type(registry: Registry, name: str) -> str:
     spellings = _spellings(registry)
     if ":" not in name and (type := spellings.get(snake_case(name))):
         return type
+    if failure := registry.failure(name):
+        raise UnknownNodeError(f'Node type "{name}" is installed but failed to load. {failure}')
     advice = suggest_types(registry, name)
     raise UnknownNodeError(
         " ".join(

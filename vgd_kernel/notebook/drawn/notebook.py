@@ -25,6 +25,7 @@ from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.notebook.comms import is_control_message
 from vgd_kernel.settings import whole_environment
 
 _NAMES = ("PAPERMILL_INPUT_PATH", "__vsc_ipynb_file__")
@@ -131,7 +132,7 @@ def kernel_id() -> str:
 def running_cell() -> Cell | None:
     """Return the cell that is executed now, None outside of cells."""
     parent = getattr(notebook_shell(), "parent_header", None)
-    if not isinstance(parent, Mapping):
+    if not isinstance(parent, Mapping) or is_control_message.get():
         return None
     header, content = parent.get("header") or {}, parent.get("content") or {}
     if header.get("msg_type") != "execute_request":

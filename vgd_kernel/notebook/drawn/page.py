@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from vgd_kernel.notebook.comms import create_comm
 from vgd_kernel.notebook.drawn.record import Record
 
 COMM_ID = "vgd.changes"
@@ -21,11 +22,9 @@ _sent: dict[tuple[str, str], Record] = {}
 
 def send_record(origin: Mapping[str, Any], record: Record, *, save: bool = False) -> None:
     """Have the page store a record; with ``save``, it also saves the notebook."""
-    import comm
-
     _sent[str(origin.get("page")), record.key] = record
     data = {"session": origin["session"], "record": record.to_json(), "save": save}
-    comm.create_comm(comm_id=COMM_ID, primary=False).send(data)
+    create_comm(comm_id=COMM_ID, primary=False).send(data)
 
 
 def records_in_transit(origin: Mapping[str, Any], flow: str | None = None) -> list[Record]:

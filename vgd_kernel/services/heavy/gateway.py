@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.libraries import import_failure
 
 MARK = "gateway+"
 """Begin of the address of a gateway, where that of a scheduler might stand."""
@@ -26,10 +27,9 @@ def connect(address: str) -> Any:
     """
     try:
         from dask_gateway import Gateway
-    except ImportError:
+    except ImportError as error:
         raise PlatformError(
-            f"{address} is a Dask Gateway, but the dask-gateway package is not installed. Run: "
-            "pip install 'visualgriddev[gateway]'"
+            f"{address} is a Dask Gateway. {import_failure(error, 'gateway')}"
         ) from None
     gateway = None
     try:

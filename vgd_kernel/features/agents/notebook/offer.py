@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.libraries import import_failure
 from vgd_kernel.system.http import origin_of
 
 if TYPE_CHECKING:
@@ -59,10 +60,8 @@ class Offer:
         """
         try:
             from langchain_core.tools import StructuredTool, ToolException
-        except ImportError:
-            raise FlowError(
-                'langchain_core is not installed. Run pip install "visualgriddev[ai]".'
-            ) from None
+        except ImportError as error:
+            raise FlowError(import_failure(error, "ai")) from None
 
         def call(tool: str, /, **arguments: Any) -> Any:
             try:

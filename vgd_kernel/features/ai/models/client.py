@@ -34,6 +34,7 @@ from vgd_kernel.model.circuits import Attempt, CircuitOpenError, Circuits
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.guard import guard_of
+from vgd_kernel.model.libraries import import_failure
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.schemas import Validator
 from vgd_kernel.model.secrecy import redact
@@ -343,9 +344,7 @@ class Client:
             return adapter(settings, self._guard)
         except ImportError as error:
             extra = "providers" if provider in _EXTRA_PROVIDERS else "ai"
-            raise FlowError(
-                f'{error.name} is not installed. Run pip install "visualgriddev[{extra}]".'
-            ) from None
+            raise FlowError(import_failure(error, extra)) from None
         except Exception as error:  # noqa: BLE001 - each provider has its own classes
             detail = failures.detail(error, settings)
             raise FlowError(f'Cannot load the model "{settings.model}": {detail:.400}') from None

@@ -13,6 +13,7 @@ from vgd_kernel.features.ai.models.providers import CONNECT_S, NO_KEY, completed
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.guard import guard_of
+from vgd_kernel.model.libraries import import_failure
 from vgd_kernel.model.platform_context import platform
 
 
@@ -65,9 +66,7 @@ def _list_models(settings: ModelSettings) -> list[str]:
         else:
             from openai import OpenAI as Sdk  # type: ignore[assignment]  # the same calls
     except ImportError as error:
-        raise FlowError(
-            f'{error.name} is not installed. Run pip install "visualgriddev[ai]".'
-        ) from None
+        raise FlowError(import_failure(error, "ai")) from None
     is_gemini = settings.provider == "gemini"
     options: dict[str, Any] = {
         "base_url": f"{settings.url}/v1beta/openai" if is_gemini else settings.url,

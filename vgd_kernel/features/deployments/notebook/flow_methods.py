@@ -18,6 +18,7 @@ from vgd_kernel.model.replicated import REPLICATED, is_declared
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
 from vgd_kernel.notebook.server import connect
+from vgd_kernel.notebook.server_software import check_server
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.notebook.deployment import Deployment
@@ -176,6 +177,7 @@ class FlowDeployments(BaseFlow):
         refuse(self.check(), strict=strict)
         name = name or self.name
         entries = portable(self._with_snapshots(required=True), self.registry, strict=strict)
+        check_server(connect(space=space), entries, self._desk)
         deployed = connect(space=space).deploy(
             name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout,
             device_environment=device_environment, device_secrets=device_secrets,

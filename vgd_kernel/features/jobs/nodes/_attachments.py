@@ -14,7 +14,7 @@ from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, Publishing
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import absolute_file
-from vgd_kernel.model.libraries import install_command
+from vgd_kernel.model.libraries import import_failure
 
 
 def of_payload(msg: Message, title: str, table_suffix: str, ctx: Context) -> list[Attachment]:
@@ -100,9 +100,9 @@ def _is_table(value: Any, *, has_rows: bool) -> bool:
 def _convert(value: Any, title: str, table_suffix: str, ctx: Context) -> Attachment:
     try:
         from vgd_kernel.features.tables.exporting import chart_page, write_table
-    except ImportError:
+    except ImportError as error:
         raise FlowError(
-            f"Attaching tables and charts needs pandas. Run: {install_command('tables')}"
+            f"Attaching tables and charts needs pandas. {import_failure(error, 'tables')}"
         ) from None
 
     if _is_chart(value):

@@ -18,6 +18,7 @@ from vgd_kernel.model.secretless import secrets_of
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.server import connect, known_server
+from vgd_kernel.notebook.server_software import check_server
 from vgd_kernel.services.finding import path_on_server
 from vgd_kernel.system.files import write_whole
 
@@ -126,6 +127,8 @@ class FlowJobs(BaseFlow):
         """Return the saved file and the jobs that must switch to it; see `GeneratedFiles`."""
         self.settle()
         entries = portable(self._with_snapshots(required=True), self.registry)
+        if server := connect(space=space) if job else known_server():
+            check_server(server, entries, self._desk)
         if self.path is not None and self._has_own_file:
             return self._write_for_jobs(self.path, entries), []
         servers = {space: connect(space=space)} if job else {}

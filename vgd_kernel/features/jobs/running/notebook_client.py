@@ -39,11 +39,20 @@ MERGED_CHARACTERS = 64_000
 """Consecutive prints are merged into outputs of this size; each output costs a dict."""
 
 
+def _can_encrypt() -> bool:
+    """The kernelspec ``vgd`` offers encryption even if ipykernel is too old for it."""
+    from ipykernel.kernelspec import get_kernel_dict
+
+    is_offered = "supported_encryption" in get_kernel_dict()["metadata"]
+    return is_offered and hasattr(AsyncKernelManager, "transport_encryption")
+
+
 @contextmanager
 def kernel_options(rules: Mapping[str, Any] | None) -> Iterator[dict[str, Any]]:
     """Yield the options of the client that start its kernel, in a sandbox if there are rules."""
     if rules is None:  # others on this machine could read what goes over its ports
-        yield {"config": Config(KernelManager={"transport_encryption": "auto"})}
+        encryption = {"transport_encryption": "auto"} if _can_encrypt() else {}
+        yield {"config": Config(KernelManager=encryption)}
         return
     with tempfile.TemporaryDirectory(prefix="vgd-kernel-", ignore_cleanup_errors=True) as scratch:
         file = Path(scratch, "rules.json")

@@ -61,7 +61,7 @@ from vgd_kernel.model.folders import Input, absolute_file, folder_of, inputs_nam
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach, guard_of
 from vgd_kernel.model.holding import derived_id
-from vgd_kernel.model.libraries import install_command
+from vgd_kernel.model.libraries import import_failure
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.platform_context import platform
@@ -778,9 +778,7 @@ class SqlModels:
         try:
             return vectors.embedder(self._choice)
         except ImportError as error:
-            raise FlowError(
-                f"{error.name} is not installed. Run {install_command('vectors')}."
-            ) from None
+            raise FlowError(import_failure(error, "vectors")) from None
 
     def _embed(self, purpose: Purpose, texts: Sequence[str]) -> list[bytes]:
         embedder = self._embedder

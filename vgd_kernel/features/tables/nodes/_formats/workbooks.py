@@ -20,7 +20,7 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     listed,
     quoted,
 )
-from vgd_kernel.model.libraries import install_command
+from vgd_kernel.model.libraries import import_failure
 
 MOST_CELLS = 50_000_000
 """Of a sheet's area; each becomes an object of Python."""
@@ -42,9 +42,10 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
     """
     try:
         from python_calamine import CalamineError, CalamineWorkbook, SheetVisibleEnum
-    except ImportError:
+    except ImportError as error:
         raise TableError(
-            f"reading Excel files requires an optional dependency. Run {install_command('tables')}."
+            f"reading Excel files requires an optional dependency. "
+            f"{import_failure(error, 'tables')}"
         ) from None
     try:
         with path.open("rb") as file, CalamineWorkbook.from_filelike(file) as book:
