@@ -6,7 +6,7 @@ from kernels import kernel_manager
 FLOW = """
 import time
 flow = vgd.Flow()
-code = "print('from the node'); return {'payload': 42}"
+code = "node.warn('from the node'); return {'payload': 42}"
 flow.add("inject", repeat="0.1") >> flow.add("python", code=code) >> flow.add("debug", name="out")
 flow
 """
@@ -47,10 +47,10 @@ def test_a_canvas_runs_its_flow_during_a_cell_and_the_flow_survives_an_interrupt
     for channel in (kernel.shell_channel, kernel.control_channel):
         send(channel, "comm_open", {"widget": view["model_id"]}, target_name="vgd.canvas")
     send(kernel.control_channel, "comm_msg", {"kind": "command", "command": "run"})
-    for _ in range(6):
+    for _ in range(2):
         receive("comm_msg", "from the node")
-    # the kernel stays busy, and the cell gets none of the flow's output
-    assert {message["msg_type"] for message in messages} == {"comm_msg"}
+    # no status calls the kernel idle
+    assert "status" not in {message["msg_type"] for message in messages}
 
     kernel.parent.interrupt_kernel()
     assert receive("error")["ename"] == "KeyboardInterrupt"

@@ -1,16 +1,11 @@
-"""Cells for a kernel whose environment is not its server's; `test_versions.py` runs them.
+"""Cells for a kernel whose environment is not its server's; `test_other_kernel.py` runs them.
 
 Only the kernel has the package ``roman`` and the node type ``twice``.
 """
 
-import sys
 import time
-from contextlib import suppress
-
-import nbformat
 
 import vgd_kernel as vgd
-from vgd_kernel.model.errors import VgdError
 
 
 def flow_of(name, node, **fields):

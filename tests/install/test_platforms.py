@@ -6,11 +6,10 @@ import re
 import shutil
 import subprocess
 import sys
-import tomllib
 from pathlib import Path
 
 import pytest
-from environments import ROOT, UV, call, install, make_environment
+from environments import UV, call, make_environment
 from ports import free_port
 
 HERE = Path(__file__).parent
@@ -32,14 +31,6 @@ def run_main_job(python, folder, *arguments, **variables):
 
 def test_the_main_job_runs_under_the_restrictions_of_windows(tmp_path):
     run_main_job([sys.executable], tmp_path, PYTHONPATH=str(HERE / "as_on_windows"))
-
-
-@pytest.mark.long("install/test_packaging.py")
-def test_the_main_job_runs_with_the_lowest_versions(wheel, tmp_path):
-    programs = make_environment(tmp_path / "lowest")
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
-    install(programs, "--resolution", "lowest-direct", wheel, *project["dependencies"])
-    run_main_job([programs / "python"], tmp_path)
 
 
 @pytest.mark.long("install/test_packaging.py")

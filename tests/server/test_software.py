@@ -1,4 +1,4 @@
-"""A kernel compares its software with the server's. `install/test_versions.py` has two for real."""
+"""A kernel compares its software with the server's. See also `install/test_other_kernel.py`."""
 
 import httpx
 import pytest

@@ -5,7 +5,7 @@
  * the notebook's widget manager, nor for code that the kernel would send.
  */
 
-import type { Kernel, KernelMessage } from '@jupyterlab/services';
+import { KernelMessage, type Kernel } from '@jupyterlab/services';
 import type { JSONObject } from '@lumino/coreutils';
 import { isObject } from '../../model/entry.js';
 import type { WidgetModel } from '../../widget/model.js';
@@ -31,6 +31,8 @@ export class PageModel implements WidgetModel {
   private readonly comm: ThreadedComm;
   /** The kernel knows of the comm: one that restarts has forgotten it. */
   private isOpen = false;
+  /** A kernel without subshells reads only this channel while a cell runs (`notebook/comms.py`). */
+  private usesControl = false;
   /** What is said before the kernel can be asked. */
   private early: (() => void)[] | null = [];
   private readonly traits = new Map<string, unknown>();
@@ -58,6 +60,12 @@ export class PageModel implements WidgetModel {
     if (this.comm.isDisposed) return;
     this.comm.open({ widget });
     this.isOpen = true;
+    this.usesControl = widget.endsWith('-control');
+    if (this.usesControl) this.sendControl('comm_open', { widget });
+    else this.sendEarly();
+  }
+
+  private sendEarly(): void {
     const early = this.early ?? [];
     this.early = null;
     for (const send of early) send();
@@ -84,9 +92,24 @@ export class PageModel implements WidgetModel {
   }
 
   send(content: unknown, _callbacks?: unknown, buffers: ArrayBuffer[] = []): void {
-    const send = (): void => void this.comm.send(content as JSONObject, undefined, buffers);
+    const send = (): void => {
+      if (this.usesControl) this.sendControl('comm_msg', content as JSONObject, buffers);
+      else this.comm.send(content as JSONObject, undefined, buffers);
+    };
     if (this.early) this.early.push(send);
     else send();
+  }
+
+  private sendControl(type: string, data: JSONObject, buffers: ArrayBuffer[] = []): void {
+    const message = KernelMessage.createMessage<KernelMessage.ICommOpenMsg<'shell'>>({
+      msgType: type as 'comm_open',
+      channel: 'shell',
+      session: this.kernel.clientId,
+      content: { comm_id: this.comm.commId, target_name: TARGET, data },
+      buffers
+    });
+    const control = { ...message, channel: 'control' } as unknown as KernelMessage.IControlMessage;
+    this.kernel.sendControlMessage(control).dispose(); // neither a reply nor a status follows
   }
 
   private onStatus(_kernel: unknown, status: string): void {
@@ -99,6 +122,7 @@ export class PageModel implements WidgetModel {
       this.emit('msg:custom', data, buffers);
       return;
     }
+    this.sendEarly(); // the comm is open, on whichever channel came first
     const traits = isObject(data['traits']) ? data['traits'] : {};
     for (const [name, value] of Object.entries(traits)) {
       this.traits.set(name, value);

@@ -11,6 +11,7 @@ from vgd_kernel.features.jobs.notebook import job as job_module
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook.drawn.notebook import Notebook
+from vgd_kernel.services.software import software
 
 
 class Jobs:
@@ -20,6 +21,9 @@ class Jobs:
 
     def __init__(self):
         self.all = []
+
+    def software(self):
+        return software()
 
     def jobs(self):
         return self.all

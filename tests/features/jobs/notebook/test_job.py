@@ -8,11 +8,12 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.features.jobs.notebook import base_job
+from vgd_kernel.features.jobs.notebook import base_job, flow_methods
 from vgd_kernel.features.jobs.notebook import job as job_module
 from vgd_kernel.features.jobs.notebook.job import Job
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.flow import Flow
+from vgd_kernel.services.software import software
 
 
 def ran(id: str, state: str = "succeeded", **more: Any) -> dict[str, Any]:
@@ -36,6 +37,9 @@ class FakeClient:
 
     def __init__(self) -> None:
         self.made: dict[str, Any] = {}
+
+    def software(self) -> dict[str, Any]:
+        return software()
 
     def job(self, id: str) -> dict[str, Any]:
         return {
@@ -61,8 +65,8 @@ class FakeClient:
 @pytest.fixture
 def client(monkeypatch: pytest.MonkeyPatch) -> FakeClient:
     client = FakeClient()
-    for module in (base_job, job_module):
-        monkeypatch.setattr(module, "connect", lambda: client)
+    for module in (base_job, flow_methods, job_module):
+        monkeypatch.setattr(module, "connect", lambda **_: client)
     return client
 
 

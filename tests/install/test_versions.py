@@ -1,0 +1,145 @@
+"""The package beside older libraries, and its wheels on other systems.
+
+Each old environment runs a selection of the project's own tests.
+"""
+
+import sys
+import tomllib
+from functools import cache
+
+import pytest
+from environments import ROOT, UV, call, install, make_environment
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+from packaging.version import Version
+from ports import free_port
+
+pytestmark = [
+    pytest.mark.install,
+    pytest.mark.timeout(1500),
+    pytest.mark.long("install/test_packaging.py"),
+]
+
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+EXTRAS = sorted(PROJECT["optional-dependencies"].keys() - {"dev", "docs"})
+
+TEST_TOOLS = (
+    "aiosmtpd", "httpx2", "hypothesis", "openapi-spec-validator", "playwright", "pypdf", "pytest",
+    "pytest-asyncio", "pytest-jupyter", "pytest-timeout", "python-docx",
+)  # fmt: skip
+
+KERNEL_TESTS = """
+    install/in_old_kernel.py notebook/test_widget.py notebook/test_ydoc.py notebook/test_ysync.py
+    integration/test_running.py::test_a_notebook_leaves_results_files_log_and_record_in_its_folder
+    integration/test_running.py::test_cancelling_ends_the_kernel_and_what_it_started
+"""
+
+LOWEST = {
+    "": KERNEL_TESTS,
+    "arrow dashboard mesh nodejs notify ocr serving sql tables telemetry": """
+        features/tables/nodes features/sql features/serving services/heavy/test_pickling.py
+        features/deployments/test_dashboard.py features/monitoring/test_tracing.py
+        features/jobs/nodes/test_sending.py services/mesh/test_node.py
+        features/servers/test_member.py::test_a_server_that_still_believes_it_leads_is_fenced
+        nodes/function/test_javascript_modules.py::test_results_are_those_of_nodejs
+        features/documents/vectors/test_encoders.py
+        features/documents/reading/test_completeness.py features/documents/vectors/test_store.py
+    """,
+    "agents kubernetes providers": """
+        features/ai/nodes/test_providers.py features/ai/nodes/test_agent.py
+        features/agents/nodes/test_a2a_send.py features/agents/nodes/test_mcp_tool.py
+        integration/test_kubernetes.py
+    """,
+    "gateway hub": "integration/test_gateway.py",
+    "rtc scheduler": """
+        server/test_scheduler_adapter.py
+        e2e/test_together.py::test_a_file_that_changes_under_live_co_editing_is_followed
+    """,
+}
+"""Extras and their tests. In one environment, they would raise each other's lower bounds."""
+
+_DATA = "numpy==1.26.4 pandas==2.2.2 plotly==5.24.1 anywidget==0.9.13 jupyterlab==4.2.5"
+EXISTING = {
+    "colab": f"{_DATA} ipykernel==6.17.1 ipython==7.34.0 ipywidgets==7.7.1 jupyter-server==2.14.0 "
+    "jupyter-client==7.4.9 traitlets==5.7.1",
+    "spyder": f"{_DATA} ipykernel==6.29.5 ipython==8.27.0 ipywidgets==8.1.2 jupyter-server==2.14.1",
+}
+
+
+def requirements(extras):
+    """Yield the direct requirements of the package with some extras."""
+    groups = (PROJECT["dependencies"], *(PROJECT["optional-dependencies"][name] for name in extras))
+    for each in (Requirement(line) for group in groups for line in group):
+        yield from requirements(each.extras) if each.name == PROJECT["name"] else [each]
+
+
+def resolve(extras, *options):
+    """Return the pins of a resolution that uses only wheels."""
+    options += ("--only-binary", ":all:", "--no-header", "--no-annotate", "--no-progress")
+    options += tuple(f"--extra={name}" for name in extras)
+    lines = call(UV, "pip", "compile", "pyproject.toml", *options, cwd=ROOT).splitlines()
+    return [line for line in lines if "==" in line and " " not in line]
+
+
+@cache
+def lowest(extras):
+    return resolve(extras.split(), "--resolution", "lowest-direct", "--python", sys.executable)
+
+
+def frozen(programs):
+    printed = call(UV, "pip", "freeze", "--python", programs / "python", cwd=programs)
+    return {word for word in printed.split() if "==" in word}
+
+
+def run_tests(programs, tests):
+    install(programs, *frozen(programs), *TEST_TOOLS)
+    pytest = (programs / "python", "-P", "-m", "pytest", "-q", "-o", "filterwarnings=ignore")
+    call(*pytest, *tests.split(), cwd=ROOT / "tests")
+
+
+def run_main_job(programs, folder):
+    (work := folder / "work").mkdir()
+    variables = {"MAIN_JOB_PORT": str(free_port()), "VGD_STATE_DIR": str(folder / "state")}
+    job = ROOT / "tests/install/main_job.py"
+    assert "passed: serve" in call(programs / "python", job, cwd=work, **variables)
+
+
+def test_each_lower_bound_is_in_one_of_the_lowest_environments():
+    pins = (pin.split("==") for extras in LOWEST for pin in lowest(extras))
+    bounds = {
+        (canonicalize_name(each.name), Version(bound.version))
+        for each in requirements(EXTRAS)
+        for bound in each.specifier
+        if bound.operator == ">=" and (each.marker is None or each.marker.evaluate())
+    }
+    assert not bounds - {(name, Version(version)) for name, version in pins}
+
+
+@pytest.mark.parametrize("extras", LOWEST, ids=lambda extras: extras.split(" ")[0] or "core")
+def test_the_lowest_versions_work(extras, wheel, tmp_path):
+    programs = make_environment(tmp_path / "lowest")
+    install(programs, wheel, *lowest(extras))
+    call(programs / "vgd", "doctor", cwd=tmp_path)
+    if not extras:
+        run_main_job(programs, tmp_path)
+    if "gateway" in extras:
+        install(programs, *frozen(programs), "dask-gateway-server==2025.4.0")
+    run_tests(programs, LOWEST[extras])
+
+
+@pytest.mark.parametrize("name", EXISTING)
+def test_an_existing_environment_keeps_its_versions_and_works(name, wheel, tmp_path):
+    programs = make_environment(tmp_path / name)
+    install(programs, *EXISTING[name].split())
+    install(programs, wheel)
+    assert frozen(programs) >= {*EXISTING[name].split()}
+    run_main_job(programs, tmp_path)
+    in_browser = "e2e/test_first_notebook.py::test_the_canvas_answers_while_a_cell_runs"
+    run_tests(programs, f"{KERNEL_TESTS} {in_browser}")
+
+
+@pytest.mark.parametrize("system", ["aarch64-apple-darwin", "x86_64-apple-darwin", "windows"])
+@pytest.mark.parametrize("python", ["3.11", "3.13"])
+def test_all_extras_resolve_to_wheels(system, python):
+    pins = resolve(EXTRAS, "--python-platform", system, "--python-version", python)
+    assert {"faiss-cpu", "mini-racer", "zeroconf"} <= {pin.split("==")[0] for pin in pins}
