@@ -66,11 +66,11 @@ def kernel_of(lab, other):
     lab.start()
     client = BlockingKernelClient()
     try:
-        id = httpx.post(f"{lab.url}/api/kernels?token={lab.token}", json={"name": "other"}).json()[
-            "id"
-        ]
+        id = httpx.post(
+            f"{lab.url}/api/kernels?token={lab.token}", json={"name": "other", "path": ""}
+        ).json()["id"]
         client.load_connection_file(f"{lab.environment['JUPYTER_RUNTIME_DIR']}/kernel-{id}.json")
-        client.start_channels()
+        client.start_channels(hb=False)  # a slow start would count as a death
         client.wait_for_ready(timeout=120)
         assert run(Path(__file__).with_name("other_environment.py").read_text()) == ("", "")
         yield run
