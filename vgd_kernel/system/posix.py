@@ -45,7 +45,7 @@ if TYPE_CHECKING and sys.platform != "win32":
     from socket import recv_fds, send_fds
 
 if TYPE_CHECKING and sys.platform == "linux":
-    from os import O_PATH, memfd_create
+    from os import O_PATH
 else:
 
     def __getattr__(name: str) -> Any:
@@ -83,7 +83,6 @@ __all__ = (
     "ioctl",
     "lchown",
     "lockf",
-    "memfd_create",
     "poll",
     "recv_fds",
     "register_at_fork",
