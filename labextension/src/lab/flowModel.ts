@@ -22,7 +22,7 @@ export class FlowModel implements DocumentRegistry.IModel {
   constructor(options: DocumentRegistry.IModelOptions<SharedFlow> = {}) {
     this.owned = options.sharedModel === undefined;
     this.sharedModel = options.sharedModel ?? SharedFlow.create();
-    this.collaborative = options.collaborationEnabled === true;
+    this.collaborative = options.collaborationEnabled === true && !this.owned;
     this.sharedModel.changed.connect(this.onChanged, this);
   }
 
@@ -85,7 +85,6 @@ export class FlowModel implements DocumentRegistry.IModel {
 export class FlowModelFactory implements DocumentRegistry.IModelFactory<FlowModel, SharedFlow> {
   readonly name = 'vgd-flow-model';
   readonly fileFormat: Contents.FileFormat = 'text';
-  readonly collaborative = true;
   private disposed = false;
 
   /**
@@ -93,6 +92,11 @@ export class FlowModelFactory implements DocumentRegistry.IModelFactory<FlowMode
    *   contents manager knows no other.
    */
   constructor(readonly contentType: Contents.ContentType) {}
+
+  /** For a `file`, jupyter-collaboration before version 4 would supply a shared text. */
+  get collaborative(): boolean {
+    return this.contentType !== 'file';
+  }
 
   get isDisposed(): boolean {
     return this.disposed;

@@ -137,8 +137,8 @@ export class KernelRun {
     if (!kernel) throw new Error('The server could not start a kernel for this flow. Try again.');
     await kernel.info;
     const comm = kernel.createComm(TARGET);
-    // else later messages take a thread of their own, and overtake the first ones
-    comm.commsOverSubshells = CommsOverSubshells.Disabled;
+    // else later messages take a thread of their own, and overtake the first ones (JupyterLab 4.4+)
+    if (comm.commsOverSubshells) comm.commsOverSubshells = CommsOverSubshells.Disabled;
     comm.onMsg = message => {
       const { data } = message.content;
       if (!this.asking.take(data)) this.options.onFrame(data);

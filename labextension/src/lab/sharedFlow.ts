@@ -26,6 +26,17 @@ export class SharedFlow extends YDocument<FileChange> {
     return '1.0.0';
   }
 
+  /** The `YDocument` of older JupyterLab versions has no such property. */
+  override get dirty(): boolean {
+    return this.getState('dirty') === true;
+  }
+
+  override set dirty(value: boolean) {
+    this.transact(() => {
+      this.setState('dirty', value);
+    }, false);
+  }
+
   /** The text to save, in the style of the file; one that is no flow as it was. */
   getSource(): string {
     const { broken, entries } = this.flow.getSnapshot();

@@ -109,7 +109,9 @@ export async function runCellsTo(
 /** Whether an output comes of a cell that runs now, so that the kernel has what it shows. */
 export function isFresh(surroundings: Surroundings, node: Node): boolean {
   if (!cellsOf(surroundings)) return true; // a console shows nothing of before
-  return cellOf(surroundings, node)?.model.sharedModel.executionState === 'running';
+  const cell: Partial<YCodeCell> | undefined = cellOf(surroundings, node)?.model.sharedModel;
+  // JupyterLab 4.2 has no execution state
+  return cell?.executionState ? cell.executionState === 'running' : cell?.execution_count === null;
 }
 
 function cellOf(notebook: Surroundings, node: Node): Cell | null {
