@@ -65,7 +65,9 @@ RESTART = "() => window.jupyterapp.shell.currentWidget.sessionContext.restartKer
 THEME = "theme => window.jupyterapp.commands.execute('apputils:change-theme', { theme })"
 
 STAND_STILL = """async () => {
-  const places = () => [...document.querySelectorAll('.react-flow__viewport')]
+  const roots = [...document.querySelectorAll('marimo-anywidget')].map(host => host.shadowRoot);
+  const places = () => [document, ...roots]
+    .flatMap(root => [...root.querySelectorAll('.react-flow__viewport')])
     .map(view => JSON.stringify(view.getBoundingClientRect())).join();
   for (let frames = 0, still = 0, last; still < 4 && frames < 200; frames++) {
     await new Promise(requestAnimationFrame);

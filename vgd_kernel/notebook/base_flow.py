@@ -39,6 +39,7 @@ from vgd_kernel.model.variables import VARIABLE_TYPE, Variables, without_snapsho
 from vgd_kernel.notebook import cell_runs
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, running_cell, this_notebook
+from vgd_kernel.notebook.front_ends import NOT_SAVED, MarimoCell, reconnect
 from vgd_kernel.notebook.node_ref import (
     Gathered,
     NodeLike,
@@ -92,6 +93,7 @@ class BaseFlow(FlowDocument):
         """
         super().__init__(entries)
         self._cell = running_cell()  # that made the flow
+        self._marimo_cell = MarimoCell.current()
         self._built_in = self._cell  # that changed it last
         self.name = name
         self.path = None
@@ -634,6 +636,9 @@ class BaseFlow(FlowDocument):
             self.serve(self._canvas)
             if self._drawn is not None:
                 self._drawn.shown()
+            else:
+                self._canvas.post(NOT_SAVED)
+        reconnect(self._canvas.widget)
         return self._canvas
 
     def serve(self, desk: Desk) -> None:
@@ -779,6 +784,7 @@ class BaseFlow(FlowDocument):
             services=services,
         )
         cell_runs.register(self._cell, self.name, self._run)
+        cell_runs.stop_with(self._marimo_cell, self._run)
         if self._desk is not None:
             self._desk.started(self._run)
         return self._run

@@ -10,6 +10,7 @@ from vgd_kernel.model.drawing import draw
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.secretless import without_secrets
 from vgd_kernel.notebook.drawn.record import FLOW_MIME
+from vgd_kernel.notebook.front_ends import is_voila
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -58,11 +59,7 @@ def _is_watched() -> bool:
     pages made of such a notebook prefer a dead widget to the picture. They are the clients that
     cannot ask a person for input. Voila is one, too, but shows what it ran.
     """
-    if "IPython" not in sys.modules:
-        return True
-    from vgd_kernel.settings import whole_environment  # its models take a while to load
-
-    if whole_environment().get("SERVER_SOFTWARE", "").startswith("voila"):
+    if "IPython" not in sys.modules or is_voila():
         return True
     kernel = getattr(sys.modules["IPython"].get_ipython(), "kernel", None)
     request = kernel.get_parent("shell").get("content", {}) if kernel is not None else {}

@@ -3,7 +3,7 @@
 import { useEffect, useRef, type RefObject } from 'react';
 import { useEditor } from './context.js';
 import type { Graph } from './graph.js';
-import { focusedElement } from './focusedElement.js';
+import { focusedElement } from './shadowDom.js';
 
 /** By these a person begins to work. */
 const WORK = ['pointerdown', 'keydown', 'click', 'wheel'] as const;

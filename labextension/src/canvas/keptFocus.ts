@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, type RefObject } from 'react';
 import { flushSync } from 'react-dom';
-import { focusedElement } from './focusedElement.js';
+import { focusedElement } from './shadowDom.js';
 
 /** Moves the focus from a node to its editor, before the node goes; else the page would take it. */
 export function releaseNode(isLeaving: (id: string) => boolean = () => true): void {

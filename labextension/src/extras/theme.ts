@@ -80,7 +80,7 @@ const box = EditorView.theme({
 });
 
 const color = (name: string, otherwise: string): string =>
-  `var(--jp-mirror-editor-${name}-color, ${otherwise})`;
+  `var(--jp-mirror-editor-${name}-color, light-dark(${otherwise}, color-mix(in srgb, ${otherwise}, white)))`;
 
 const highlight = HighlightStyle.define([
   { tag: tags.keyword, color: color('keyword', '#0a7d34'), fontWeight: 'bold' },

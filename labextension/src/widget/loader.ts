@@ -86,17 +86,26 @@ function sayWaiting(el: HTMLElement): () => void {
   };
 }
 
+/** anywidget before 0.11 passes no signal; it only calls the function that a hook returns. */
+type HostProps<P extends Props> = Omit<P, 'signal'> & { readonly signal?: AbortSignal };
+
 export default (): {
-  initialize(props: Props): void;
-  render(props: ViewProps): Promise<(() => void) | undefined>;
+  initialize(props: HostProps<Props>): () => void;
+  render(props: HostProps<ViewProps>): Promise<(() => void) | undefined>;
 } => {
   let model: Props | null = null;
   let widget: Promise<Widget> | null = null;
   return {
     initialize(props) {
-      model = props; // its signal outlives that of a view
+      const closed = new AbortController();
+      model = { signal: closed.signal, ...props }; // its signal outlives that of a view
+      return () => {
+        closed.abort();
+      };
     },
-    async render(props) {
+    async render(view) {
+      const removed = new AbortController();
+      const props = { signal: removed.signal, ...view };
       const endWaiting = sayWaiting(props.el);
       try {
         widget ??= startWidget(model ?? props);
@@ -108,6 +117,7 @@ export default (): {
         const style = root instanceof ShadowRoot ? addStyle(root, css) : null;
         const remove = canvas.render(props);
         return () => {
+          removed.abort();
           remove();
           style?.remove();
         };

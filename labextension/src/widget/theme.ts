@@ -1,9 +1,10 @@
-/** Whether the page is dark: JupyterLab says so on the body, elsewhere the system does. */
+/** Whether the page is dark: JupyterLab, marimo and VS Code say so on the body, elsewhere the system does. */
 
 export function isDark(): boolean {
   const light = document.body.dataset['jpThemeLight'];
   if (light !== undefined) return light === 'false';
-  if (document.body.classList.contains('vscode-dark')) return true;
+  if (document.body.matches('.dark, .vscode-dark')) return true;
+  if (document.body.matches('.light, .vscode-light')) return false;
   return matchMedia('(prefers-color-scheme: dark)').matches;
 }
 

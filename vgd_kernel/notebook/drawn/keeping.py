@@ -47,6 +47,7 @@ from vgd_kernel.notebook.drawn.ownership import (
 )
 from vgd_kernel.notebook.drawn.page import records_in_transit, send_record
 from vgd_kernel.notebook.drawn.record import Anchor, Record, Sheet
+from vgd_kernel.notebook.front_ends import NOT_SAVED
 from vgd_kernel.notebook.output import saved_output
 
 if TYPE_CHECKING:
@@ -403,6 +404,8 @@ class Keeping:
             frame["choices"] = list(self.choices)
         if self._delivery == "none":
             frame["needsRun"] = True
+        if self._is_unattended and not self.problem:
+            frame = NOT_SAVED
         if again or frame != self._told.get("frame"):
             self._told = {**self._told, "frame": frame}
             self._post(frame)

@@ -25,12 +25,13 @@ from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.notebook.front_ends import voila_notebook_name
 from vgd_kernel.settings import whole_environment
 
 _NAMES = ("PAPERMILL_INPUT_PATH", "__vsc_ipynb_file__")
 """Variables by which papermill (``--inject-input-path``) and VS Code name the notebook."""
 
-_EXECUTORS = r"^(jupyter-)?(nbconvert|papermill|execute)\b"
+_EXECUTORS = r"^(jupyter-)?(nbconvert|papermill|execute|voila)\b"
 """Commands that execute a notebook that they are given."""
 
 _MOST_FOLDERS = 200
@@ -141,14 +142,13 @@ def running_cell() -> Cell | None:
         return cell
     metadata, source = parent.get("metadata") or {}, str(content.get("code", ""))
     id, origin = str(metadata.get("cellId") or ""), metadata.get("vgd")
-    is_voila = whole_environment().get("SERVER_SOFTWARE", "").startswith("voila")
     cell = Cell(
         id,
         source,
         execution,
         repetition=0 if id else max(0, _history().count(source.rstrip("\n")) - 1),
         origin=origin if isinstance(origin, Mapping) else {},
-        is_unattended=not content.get("allow_stdin", True) and not is_voila,
+        is_unattended=not content.get("allow_stdin", True),
     )
     _running.clear()
     _running[execution] = cell
@@ -238,6 +238,8 @@ def _named(names: Mapping[str, Any], *, is_unattended: bool) -> Iterator[Path]:
     environment = whole_environment()
     if len(launched := launched_notebooks()) == 1:
         yield launched[0]
+    if name := voila_notebook_name():
+        yield Path(notebook_shell().starting_dir, name)
     if job := environment.get("VGD_NOTEBOOK"):
         yield Path(job).absolute()
     for name in _NAMES:
@@ -266,7 +268,7 @@ def _notebooks_below(folder: Path) -> list[Path]:
 
 @cache
 def launched_notebooks() -> tuple[Path, ...]:
-    """Return the notebooks that ``jupyter nbconvert`` or ``papermill`` was called with.
+    """Return the notebooks that nbconvert, papermill or Voila was called with.
 
     They tell the kernel nothing, but they are its parent.
     """

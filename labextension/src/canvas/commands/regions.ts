@@ -1,7 +1,7 @@
 /** Commands that move the focus from one part of the editor to the next, as F6 does in programs. */
 
 import type { EditorCommand, Scope } from './command.js';
-import { focusedElement } from '../focusedElement.js';
+import { focusedElement } from '../shadowDom.js';
 
 /** The parts, in the order in which F6 goes through them. */
 const REGIONS = [

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, type JSX, type KeyboardEvent, type ReactNode } from 'react';
 import { Icon } from '../icons.js';
-import { focusedElement } from '../focusedElement.js';
+import { focusedElement } from '../shadowDom.js';
 
 const FOCUSABLE = 'button:not(:disabled), input, select, textarea, summary, [tabindex="0"]';
 

@@ -1,6 +1,7 @@
 /** A text in the code editor of the extras; in a text area until it has come, and where it cannot. */
 
 import { useEffect, useRef, useState, type JSX, type KeyboardEvent } from 'react';
+import { flushSync } from 'react-dom';
 import type { Completions } from '../../model/completion.js';
 import { typedText } from '../../model/entry.js';
 import { useExtras } from '../context.js';
@@ -61,7 +62,10 @@ function Rich(props: CodeTextProps & { readonly extras: Extras }): JSX.Element {
       id,
       describedBy,
       onChange: next => {
-        latest.current.onChange(next);
+        // In a shadow root React would render later, and write the stale text over newer keys.
+        flushSync(() => {
+          latest.current.onChange(next);
+        });
       },
       complete: before => latest.current.complete?.(before) ?? null
     });

@@ -7,7 +7,7 @@ import { DifferenceList } from '../history/DifferenceList.js';
 import type { Compared } from '../history/picture.js';
 import { Icon } from '../icons.js';
 import { KeptButtons } from './KeptButtons.js';
-import { focusedElement } from '../focusedElement.js';
+import { focusedElement } from '../shadowDom.js';
 
 export function KeptComparison(props: { compared: Compared; dark: boolean }): JSX.Element {
   const { compared, dark } = props;

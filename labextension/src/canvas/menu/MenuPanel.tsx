@@ -21,7 +21,7 @@ import {
 } from '../commands/command.js';
 import { isSubmenu, type MenuSection, type Submenu } from '../commands/menus.js';
 import { Icon } from '../icons.js';
-import { focusedElement } from '../focusedElement.js';
+import { focusedElement } from '../shadowDom.js';
 
 /** Between the menu and the edge of the window, in CSS pixels. */
 const MARGIN = 4;

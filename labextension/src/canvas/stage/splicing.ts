@@ -7,11 +7,11 @@ import type { WireEnds } from '../../model/entry.js';
 import type { Scope } from '../commands/command.js';
 import { sizing, type CanvasNode } from '../drawn.js';
 import type { Graph } from '../graph.js';
+import { elementsAt } from '../shadowDom.js';
 
 /** The wire at a place of the screen, so that a node dropped there goes into it. */
 export function wireUnder(x: number, y: number, graph: Graph): WireEnds | undefined {
-  const hit = document
-    .elementsFromPoint(x, y)
+  const hit = elementsAt(x, y)
     .map(element => element.closest('.react-flow__edge')?.getAttribute('data-id'))
     .find(id => id !== null && id !== undefined);
   return graph.wires.find(wire => wire.id === hit)?.data?.ends;

@@ -20,6 +20,7 @@ import { useEditor } from '../context.js';
 import { portOf } from '../graph.js';
 import type { CanvasNode, Wire } from '../drawn.js';
 import { useStable } from '../stable.js';
+import { elementsAt } from '../shadowDom.js';
 
 export interface Connecting {
   readonly isValidConnection: (connection: Connection | Edge) => boolean;
@@ -45,8 +46,7 @@ export function endsOf(connection: Connection | Edge): WireEnds {
 
 /** The id of the node under the mouse; groups and notes are background. */
 export function nodeAt({ x, y }: Point): string | null {
-  const node = document
-    .elementsFromPoint(x, y)
+  const node = elementsAt(x, y)
     .map(element => element.closest('.react-flow__node'))
     .find(node => node?.matches(':not(.react-flow__node-frame, .react-flow__node-note)'));
   return node?.getAttribute('data-id') ?? null;
@@ -70,9 +70,18 @@ export function useConnecting(): Connecting {
       if (event.key !== 'Escape' || !stage.getState().connection.inProgress) return;
       event.stopPropagation();
       left.current = true;
-      document.dispatchEvent(new MouseEvent('mouseup')); // React Flow ends a wire by nothing else
+      // React Flow ends a wire by nothing else
+      stage.getState().domNode?.getRootNode().dispatchEvent(new MouseEvent('mouseup'));
       left.current = reconnecting.current = false;
     };
+    // In a shadow root, React Flow misses a button that is released outside it.
+    const release = (event: MouseEvent): void => {
+      const { connection, domNode } = stage.getState();
+      const root = domNode?.getRootNode();
+      if (!connection.inProgress || !root || event.composedPath().includes(root)) return;
+      root.dispatchEvent(new MouseEvent('mouseup', event));
+    };
+    document.addEventListener('mouseup', release, { signal: ended.signal });
     document.addEventListener('keydown', leave, { capture: true, signal: ended.signal });
     return () => {
       ended.abort();

@@ -15,7 +15,7 @@ import { DataTable } from './DataTable.js';
 import { useItems } from './useItems.js';
 import { ValueTools } from './ValueTools.js';
 import { reasonOf } from '../../model/reason.js';
-import { isObject } from '../../model/entry.js';
+import { isObject, textOf } from '../../model/entry.js';
 import { parseFigure, PLOTLY_MIME } from '../../model/figure.js';
 import { Chart } from '../Chart.js';
 import { Figure } from '../Figure.js';
@@ -221,6 +221,26 @@ function RemotePicture({ source }: { source: ValueSource | undefined }): JSX.Ele
 /** A page that a report node has written; JupyterLab opens it (`features/tables/lab`). */
 const REPORT_MIME = 'application/vnd.vgd.report+json';
 
+function ReportButton({ report }: { readonly report: unknown }): JSX.Element {
+  const { live } = useEditor();
+  const open = (): void => {
+    const request = new CustomEvent('vgd-open-report', { detail: report, cancelable: true });
+    if (window.dispatchEvent(request) && isObject(report)) {
+      live.say('info', `Reports cannot be opened here. The file is ${textOf(report['path'])}.`);
+    }
+  };
+  return (
+    <button
+      type="button"
+      className="vgd-button vgd-open-report"
+      data-testid="open-report"
+      onClick={open}
+    >
+      Open report
+    </button>
+  );
+}
+
 interface BundleProps {
   readonly bundle: Readonly<Record<string, unknown>>;
   readonly width: number;
@@ -240,21 +260,7 @@ export function Bundle({ bundle, width, height, small = false }: BundleProps): J
     }
     return <Chart picture={picture} width={width} height={height} small={small} />;
   }
-  if (REPORT_MIME in bundle) {
-    const open = (): void => {
-      window.dispatchEvent(new CustomEvent('vgd-open-report', { detail: bundle[REPORT_MIME] }));
-    };
-    return (
-      <button
-        type="button"
-        className="vgd-button vgd-open-report"
-        data-testid="open-report"
-        onClick={open}
-      >
-        Open report
-      </button>
-    );
-  }
+  if (REPORT_MIME in bundle) return <ReportButton report={bundle[REPORT_MIME]} />;
   const image = imageUrl(bundle);
   if (image) return <img className="vgd-image" src={image} alt="" style={{ maxWidth: width }} />;
   const text = bundle['text/plain'];

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model.cases import FlowCase, add_case, cases_of, parse_case
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
 from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.notebook.front_ends import reconnect
 from vgd_kernel.notebook.output import _is_watched
 
 if TYPE_CHECKING:
@@ -259,6 +260,7 @@ class Chat:
             from vgd_kernel.features.ai.notebook.chat_widget import ChatWidget
 
             self._widget = ChatWidget(self._answer, self._height, has_flow=self._flow is not None)
+        reconnect(self._widget)
         shown, metadata = self._widget._repr_mimebundle_()
         return {**shown, **plain}, metadata
 

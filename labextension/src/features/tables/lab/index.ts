@@ -87,6 +87,7 @@ const reportPlugin: JupyterFrontEndPlugin<void> = {
       await app.commands.execute('docmanager:open', { path, factory: FACTORY });
     };
     window.addEventListener(OPENING_REPORT, event => {
+      event.preventDefault();
       const { detail } = event as CustomEvent<unknown>;
       if (isObject(detail)) void open(textOf(detail['path']));
     });
