@@ -222,11 +222,12 @@ def test_changes_from_the_oldest_jupyterlab_apply_in_notebook_and_voila(site, pa
             expect(editor.locator(".react-flow__edge")).to_have_count(2)
 
 
-def edit_flow_file(site: Lab, page: Page) -> None:
+def edit_flow_file(site: Lab, page: Page, drive: str = "") -> None:
     file = site.root / "tour.flow.json"
     exec(f"{tour.FLOW}flow.save(file)", {"file": file})
     page.evaluate(
-        "path => void jupyterapp.commands.execute('filebrowser:open-path', { path })", file.name
+        "path => void jupyterapp.commands.execute('filebrowser:open-path', { path })",
+        drive + file.name,
     )
     editor, unsaved = (
         page.get_by_test_id("flow-editor"),
@@ -269,6 +270,7 @@ def test_an_older_jupyter_collaboration_keeps_working(
         | {"disabledExtensions": {"@jupyterlab/extensionmanager-extension": True}},
     )
     start_lab(site, environment_with(tmp_path / "environment", *packages))
-    open_lab(page, site, write_notebook(site, "shared.ipynb", "1"))
+    open_lab(page, site, "RTC:" + write_notebook(site, "shared.ipynb", "1"))
     page.wait_for_function("jupyterapp.shell.currentWidget?.context?.model.collaborative")
-    edit_flow_file(site, page)
+    page.evaluate("jupyterapp.shell.currentWidget.dispose()")
+    edit_flow_file(site, page, drive="RTC:")

@@ -60,6 +60,7 @@ def reconnect(widget: Any) -> None:
     if getattr(widget.comm, "kernel", None) == "marimo" and getattr(widget.comm, "_closed", False):
         widget._model_id = uuid4().hex
         widget._call_widget_constructed(widget)  # marimo's hook in ipywidgets
+        widget.own_id = widget.model_id
 
 
 __all__ = ("NOT_SAVED", "MarimoCell", "is_voila", "reconnect", "voila_notebook_name")
