@@ -254,18 +254,21 @@ def _check_rows(
     """
     index, size, checksum = [(0, len(header))], file.size_bytes, zlib.crc32(header)
     uses_shapes = not layout.dates  # in other cells, no digit matters except a leading zero
+    regular_shapes = set[bytes]()
     for block in _blocks(file.path, len(header)):
         file.check()
         rows, offset = index[-1]
         checksum = zlib.crc32(block[: size - offset], checksum)
         options.progress(f"checking {file.name}: {offset / size:.0%}")
         regular = rf"\A(?:{layout.row()}\n)*\z"
+        is_proved = False
         if uses_shapes:
             shapes, line_count = distinct_shapes(block)
             uses_shapes = 2 * len(shapes) < len(block)
+            is_proved = uses_shapes and _match_shapes(shapes, regular, regular_shapes)
         else:
             line_count = int(np.count_nonzero(np.frombuffer(block, np.uint8) == ord("\n")))
-        if not ((uses_shapes and _has(shapes, regular)) or _has(block, regular)):
+        if not (is_proved or _has(block, regular)):
             lines = pl.Series(block.decode().split("\n")[:-1])
             is_regular = lines.str.contains(rf"\A{layout.row(allows_gaps=True)}\z")
             if not is_regular.all():
@@ -278,6 +281,16 @@ def _check_rows(
             raise NotScannedError("there are empty rows")
         index.append((rows + line_count, offset + len(block)))
     return index, checksum
+
+
+def _match_shapes(shapes: bytes, pattern: str, matched: set[bytes]) -> bool:
+    """Match the lines that are not in ``matched`` yet, and add them while there is room."""
+    if new := set(shapes.split(b"\n")[:-1]) - matched:
+        if not _has(b"\n".join(new) + b"\n", pattern):
+            return False
+        if len(matched) * max(map(len, new)) < BLOCK_BYTES:
+            matched |= new
+    return True
 
 
 def _check_texts(
