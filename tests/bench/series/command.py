@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from statistics import geometric_mean
 from typing import Any
@@ -84,6 +85,13 @@ def _forecast_rows(half: str, all_series: list[Labeled]) -> Iterator[Row]:
     yield middle_of(f"{title}: worst series", "times", NO_GOAL, [float(ratios.max())])
 
 
+def _later_rows(folder: Path) -> Iterator[Row]:
+    """Forecast the rows after those on which the backtest was tuned."""
+    whole = (each for half in HALVES for each in read_half(folder, half))
+    rests = (replace(each, table=each.table.iloc[FORECAST_ROWS:]) for each in whole)
+    yield from _forecast_rows("later rows", [each for each in rests if len(each.table) >= 1000])
+
+
 def series_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     """Yield the rows of both halves."""
     if not (folder := os.environ.get("NAB_FOLDER")):
@@ -93,6 +101,8 @@ def series_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         all_series = read_half(Path(folder), half)[:: 10 if quick else 1]
         yield from _anomaly_rows(half, all_series)
         yield from _forecast_rows(half, all_series)
+    if not quick:
+        yield from _later_rows(Path(folder))
 
 
 PARTS: dict[str, Measure] = {"series": series_rows}
