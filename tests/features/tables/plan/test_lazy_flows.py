@@ -118,6 +118,11 @@ def test_a_table_is_checked_in_its_query(both_ways, most, action):
     assert (statuses(both_ways(flow))["check"] == IN_QUERY) == (most == "6")
 
 
+def test_groups_of_numbers_as_text_are_sorted_without_loading_the_rows(both_ways):
+    SALES.assign(city=["10", "9", "B", "a", "8", None] * 5000).to_parquet("sales.parquet")
+    assert statuses(both_ways(sales()))["add"] == IN_QUERY
+
+
 def test_default_settings_scan_half_a_million_rows(monkeypatch):
     configure(monkeypatch)
     assert statuses(finished(sales()))["keep"] == f"{len(KEPT):,} rows"

@@ -151,7 +151,42 @@ def test_groups_are_in_order_whether_or_not_their_keys_fit_one_integer(ends):
     table = table.astype({"a": "Int64", "b": "str", "c": "Int64", "d": bool})
     step = GroupRows(by=[*"abcd"])
     for each in (table, table[table["a"].isna()].reset_index(drop=True)):
-        assert_as_reference(lazily(each, step), each, [(step, [])])
+        assert_groups_in_order(each, step)
+
+
+def assert_groups_in_order(table, step):
+    """Groups are sorted after loading, or in the query if that goes on."""
+    for links in ([(step, [])], [(step, []), (add("1"), [])]):
+        assert_as_reference(lowering.collect(query_of(table, links), run), table, links)
+
+
+def test_groups_are_in_order_with_more_combinations_of_keys_than_an_integer_holds():
+    table = pd.DataFrame(np.random.default_rng(0).integers(-300, 300, (900, 16))).add_prefix("k")
+    table = pd.concat([table, table.assign(k15=0)], ignore_index=True)
+    assert_groups_in_order(table, GroupRows(by=list(table)))
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        ["10", "9", None, "09"],
+        ["10", "9", "B", "a", "8", None],
+        pd.array([None, None], "str"),
+        pd.Categorical(["b", None, "a", "c"], ["c", "unused", "a", "b"]),
+        pd.Categorical(["b", None, "Z", "ä"]),
+        [2**63 - 1, -(2**63), 0],
+        [2**63 - 1, 2**63 - 2],
+        [np.inf, None, -1.5, 0.0],
+        pd.array([True, None, False]),
+        pd.to_datetime(["2025", None, "1960"]).tz_localize("Europe/Berlin"),
+        pd.to_timedelta([3, None, -1], unit="D"),
+        [*pd.to_datetime(["2025", "1960"]).date, None],
+    ],
+)
+def test_loaded_groups_are_in_order_for_every_type_of_key(keys):
+    table = pd.DataFrame({"k": keys}).merge(pd.DataFrame({"n": [2, 1, 2]}), "cross")
+    for step in (GroupRows(by="k"), GroupRows(by=["k", "n"]), GroupRows(by=["n", "k"])):
+        assert_as_reference(lazily(table, step), table, [(step, [])])
 
 
 @pytest.mark.parametrize(

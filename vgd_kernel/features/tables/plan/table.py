@@ -29,6 +29,10 @@ from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.plan.files import ChangedError, File, Scan, options_key
 from vgd_kernel.features.tables.plan.lowering import NotLowered, Query
 from vgd_kernel.features.tables.plan.lowering.dtypes import copy_of_arrow
+from vgd_kernel.features.tables.plan.lowering.loaded_groups import (
+    in_group_order,
+    without_group_order,
+)
 from vgd_kernel.features.tables.plan.lowering.query import LABEL
 from vgd_kernel.features.tables.plan.originals import Originals
 from vgd_kernel.features.tables.plan.process import QueryError, spool
@@ -56,13 +60,18 @@ class TableFailedError(FlowError):
 
 @dataclass(frozen=True, slots=True)
 class Spooled:
-    """The result of a query in a temporary Arrow file, and its dtypes in pandas."""
+    """The result of a query in a temporary Arrow file, and its dtypes in pandas.
+
+    Attributes:
+        group_keys: The rows are groups that `load` has yet to sort by these; never set for a view.
+    """
 
     path: Path
     dtypes: dict[Any, Any]
+    group_keys: Sequence[str]
 
     def load(self, work: Work) -> pd.DataFrame:
-        """Return all rows, copying each column once."""
+        """Return all rows, in memory that is independent of the file."""
         work.need(_COPIES * self.path.stat().st_size)
         columns: dict[str, pd.Series[Any]] = {}
         with pa.memory_map(str(self.path)) as file:
@@ -75,7 +84,8 @@ class Spooled:
             if LABEL in names:
                 labels = pl.DataFrame(table.select([LABEL])).with_columns(any=True)
                 frame.index = lowering.to_pandas(labels, {}).index.copy(deep=True)
-        return frame
+        del columns
+        return in_group_order(frame, self.group_keys, lambda: work.progress("sorting the groups"))
 
     def rows(self) -> int:
         """Return the number of rows."""
@@ -183,6 +193,7 @@ class LazyTable(Deferred):
 
     def _execute(self, view: View | None, scratch: Path, work: Work) -> tuple[Spooled, Any]:
         query = self._distributed(scratch, work)
+        query, keys = without_group_order(query) if view is None else (query, ())
         output = query.build(has_labels=True)
         output, kept = output if view is None else view(output), list[Path]()
 
@@ -192,7 +203,7 @@ class LazyTable(Deferred):
             return [pl.DataFrame() if path in kept else _load(path, work) for _, path in results]
 
         _, verdict = lowering.execute(query, [output], run)
-        return Spooled(kept[-1], verdict.dtypes), verdict.warnings
+        return Spooled(kept[-1], verdict.dtypes, keys), verdict.warnings
 
     def _distributed(self, scratch: Path, work: Work) -> Query:
         """Return the query, after the cluster has computed its share if it is to be used."""

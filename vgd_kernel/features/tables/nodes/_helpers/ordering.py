@@ -128,16 +128,17 @@ def ranks_by_row(ranks: Any, codes: Any, index: Any) -> Any:
     return pd.Series(pd.arrays.IntegerArray(ranks, ranks < 0), index=index)
 
 
+def sorts_as_words(distinct: Any) -> bool:
+    """Return whether pandas puts some strings in the order of a dictionary."""
+    words = pd.Series(distinct, dtype="string").dropna()
+    letters = "".join(words.tolist())
+    is_plain = letters.isascii() and letters == letters.lower()
+    return is_plain or bool(base_letters(words.sort_values()).is_monotonic_increasing)
+
+
 def sort_groups(table: Any, keys: list[str], text_keys: list[str], rank: Any) -> Any:
     """Sort groups again if the order of pandas is not that of a dictionary."""
-
-    def is_in_order(key: str) -> bool:
-        words = pd.Series(table[key].dropna().unique(), dtype="string")
-        letters = "".join(words.tolist())
-        is_plain = letters.isascii() and letters == letters.lower()
-        return is_plain or bool(base_letters(words.sort_values()).is_monotonic_increasing)
-
-    if all(map(is_in_order, text_keys)):
+    if all(sorts_as_words(table[key].unique()) for key in text_keys):
         return table
     return table.sort_values(
         keys,
@@ -183,6 +184,7 @@ __all__ = (
     "plain_values",
     "sort_groups",
     "sort_headings",
+    "sorts_as_words",
     "text_rank",
     "time_values",
     "word_rank",

@@ -142,7 +142,8 @@ def copy_of_arrow(name: str, column: Any, dtype: Any) -> pd.Series[Any]:
     if dtype.kind == "f" and pa.types.is_floating(kind):
         values: Any = np.concatenate([each.to_numpy(zero_copy_only=False) for each in chunks])
     elif dtype.kind in "iu" and pa.types.is_integer(kind):
-        values = np.concatenate([each.fill_null(0).to_numpy() for each in chunks])
+        filled = (each.fill_null(0) if each.null_count else each for each in chunks)
+        values = np.concatenate([each.to_numpy() for each in filled])
         if column.null_count:
             values = pd.arrays.IntegerArray(values, np.array(column.is_null()))
             dtype = nullable(dtype)

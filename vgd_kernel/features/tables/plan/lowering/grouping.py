@@ -38,7 +38,7 @@ from vgd_kernel.features.tables.plan.lowering.query import (
     NotLowered,
     Query,
 )
-from vgd_kernel.features.tables.plan.lowering.reference import TABLE, result_of
+from vgd_kernel.features.tables.plan.lowering.reference import TABLE
 from vgd_kernel.features.tables.plan.lowering.terms import Term
 
 
@@ -161,13 +161,12 @@ def _in_64_bits(dtype: Any) -> str:
     return f"{dtype.name.rstrip('123468')}64"
 
 
-def lower_group(step: GroupRows, source: Query) -> Query:
-    """Return the query for "group rows"."""
+def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Query:
+    """Return the query for "group rows"; ``result`` is what it makes of the source's sample."""
     probe, names = source.sample, list(dict.fromkeys(step.by))
     aggregations = aggregations_of(step.summaries, names)
     if not aggregations:
         return source
-    result = result_of(step, [probe])
     keys = [cells(probe, name) for name in names]
     parts, merges, columns, sums = [], [], [], {}
     for name, aggregation in aggregations.items():
@@ -238,6 +237,7 @@ def _in_key_order(groups: Query, probe: pd.DataFrame, names: list[str]) -> Query
         reads=None,
         renumbers=True,
         checks=[Check(measure, judge)] if texts else [],
+        sorts_groups_by=names,
     )
 
 

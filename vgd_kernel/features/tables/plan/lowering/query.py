@@ -118,6 +118,7 @@ class Query:
         renumbers: The rows get a new index.
         checks: In the order of the reference's warnings.
         partial: Splits a grouping into a transform of each partition and one of their results.
+        sorts_groups_by: Set if the operation only sorts groups, by these columns.
         step: The step that it is part of.
         probes: Set on a source, and on the last operation of a step.
         arguments: On the last operation of a step, the step's inputs.
@@ -136,6 +137,7 @@ class Query:
     renumbers: bool = False
     checks: Sequence[Check] = ()
     partial: tuple[Transform, Transform] | None = None
+    sorts_groups_by: Sequence[str] = ()
     step: TableStep | None = None
     probes: Probes | None = None
     arguments: Sequence[Query] = ()

@@ -13,6 +13,10 @@ import polars as pl
 
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.plan.lowering.dtypes import make_probe, to_pandas
+from vgd_kernel.features.tables.plan.lowering.loaded_groups import (
+    in_group_order,
+    without_group_order,
+)
 from vgd_kernel.features.tables.plan.lowering.query import (
     Check,
     Evidence,
@@ -150,8 +154,9 @@ def collect(query: Query, run: Run) -> Collected:
     Raises:
         NotLowered: The data needs pandas from the error's ``step`` on.
     """
+    query, keys = without_group_order(query)
     (table,), verdict = execute(query, [query.build(has_labels=True)], run)
-    return Collected(to_pandas(table, verdict.dtypes), verdict.warnings)
+    return Collected(in_group_order(to_pandas(table, verdict.dtypes), keys), verdict.warnings)
 
 
 __all__ = ("Collected", "Run", "Verdict", "collect", "execute", "judge")

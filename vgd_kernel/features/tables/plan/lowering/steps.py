@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 
 import pandas as pd
 import polars as pl
@@ -99,6 +100,8 @@ def _lower(step: TableStep, inputs: Sequence[Query]) -> Query:
     samples = [each.sample for each in inputs]
     wide = result_of(step, samples)
     _check_names(wide)
+    if isinstance(step, GroupRows):
+        lowering = partial(lowering, result=wide)
     try:
         query = lowering(step, *inputs)
         names = query.frame.collect_schema().names()
