@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 import pytest
+from servers import run_platform
 from waiting import until
 
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
@@ -65,3 +66,19 @@ async def test_the_worker_that_replaces_a_killed_one_is_told_of_without_dask(tmp
         assert [card.pid for card in cards] == [cluster._pids["local-1"]]
     finally:
         await cluster.close()
+
+
+@pytest.mark.asyncio
+async def test_a_deployment_says_why_the_workers_cannot_start_until_they_can(tmp_path, monkeypatch):
+    broken = tmp_path / "site" / "zmq.py"
+    broken.parent.mkdir()
+    broken.write_text("raise OSError('wrong C library')")
+    monkeypatch.setenv("PYTHONPATH", str(broken.parent), prepend=os.pathsep)
+    async with run_platform(tmp_path, cluster={"workers": 1}) as platform:
+        service = platform.deployments
+        await service.put("a", [{"id": "t", "type": "tab"}, {"id": "d", "type": "debug", "z": "t"}])
+        await until(lambda: "wrong C library" in service.describe("a")["reason"])
+        assert "local-1.log" in service.describe("a")["condition"]["reason"]
+        broken.unlink()
+        await until(lambda: service.describe("a")["state"] == "running")
+        assert service.workers()["problem"] == ""

@@ -43,6 +43,7 @@ from vgd_kernel.features.deployments.gateway.service import Gateway
 from vgd_kernel.features.deployments.group_status import listed, members
 from vgd_kernel.features.deployments.origin import Origin, stored_path
 from vgd_kernel.features.deployments.overridden import overridden_variables
+from vgd_kernel.features.deployments.planner import WORKERS_START
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.service import Rollouts
 from vgd_kernel.features.deployments.rollouts.wave_course import has_group
@@ -686,6 +687,10 @@ class Deployments:
         faults = [*http.faults, *waiting, *controller.table_faults(known)]
         described = describe_deployment(known, controller.machine, controller.vitals, faults)
         described |= {"urls": http.urls, "url_notes": http.notes}
+        if WORKERS_START in described["reason"] and (problem := self.cluster.problem):
+            for each in (described, *described["partitions"]):
+                for status in (each, each["condition"]):
+                    status["reason"] = status["reason"].replace(WORKERS_START, problem)
         if not self.controller.leading.is_held and described["desired"] == "running":
             for each in (described, *described["partitions"]):
                 state = "waiting" if each["state"] == "starting" else each["state"]

@@ -114,7 +114,8 @@ class DaskCluster:
     def problem(self) -> str:
         """See `Cluster`."""
         own = "" if self._trust is None else self._trust.identity.problem
-        return self._failure or own or (self._directory.problem if self._directory else "")
+        others = (part.problem for part in (self._directory, self._embedded) if part is not None)
+        return next(filter(None, (self._failure, own, *others)), "")
 
     async def run(self, on_cards: OnCards) -> None:
         """See `Cluster`."""

@@ -13,6 +13,7 @@ import json
 import logging
 import signal
 import time
+from collections import Counter
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any
@@ -27,7 +28,7 @@ from vgd_kernel.services.cluster.config import PORTS_PER_WORKER, ClusterSettings
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.system.files import write_whole
 from vgd_kernel.system.http import LOOPBACK, is_loopback
-from vgd_kernel.system.process import Process, runs, start
+from vgd_kernel.system.process import Process, last_lines, runs, start
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.signals import KILL, send_signal
 from vgd_kernel.system.tasks import TaskSet
@@ -98,6 +99,13 @@ class EmbeddedCluster:
         self._children: dict[str, list[Process]] = {}  # by name: the last one and its successor
         self._names: set[str] = set()  # of the workers that are to run
         self._most: int | None = None
+        self._attempts: Counter[str] = Counter()  # starts since a worker was last ready
+        self._failures: dict[str, str] = {}  # of the workers that keep exiting as they start
+
+    @property
+    def problem(self) -> str:
+        """Why a worker cannot start; empty if all can."""
+        return next((text for name, text in self._failures.items() if name in self._names), "")
 
     async def start(self) -> str:
         """Start what is not running yet and return the scheduler's address.
@@ -225,13 +233,22 @@ class EmbeddedCluster:
             self._pids.pop(name, None)
             is_short = time.monotonic() - began < SHORT_LIFE_S and not was_killed
             short_lives, is_replacement = short_lives + 1 if is_short else 0, True
+            if self._attempts[name] > 1:
+                self._failures[name] = await asyncio.to_thread(self._describe_failure, name)
             if short_lives:
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(backoff_s(short_lives, 0.25, LONGEST_PAUSE_S)):
                         await self._closing.wait()
 
+    def _describe_failure(self, name: str) -> str:
+        log, cause = self._log_file(name), ""
+        with contextlib.suppress(OSError):
+            cause = last_lines(log.read_bytes()[-500:])
+        return f"worker {name} keeps exiting as it starts ({cause or 'no message'}). See {log}"
+
     async def _live(self, name: str, *, is_replacement: bool) -> bool:
         """Run a worker until it ends; tell whether it was killed when it was ready."""
+        self._attempts[name] += 1
         child = await self._spawn(name)
         self._children[name] = [*self._children.get(name, [])[-1:], child]
         with contextlib.suppress(psutil.NoSuchProcess):
@@ -243,6 +260,8 @@ class EmbeddedCluster:
 
         async def greet() -> None:
             card = await await_card(self._scratch, name, child.pid)
+            del self._attempts[name]
+            self._failures.pop(name, None)
             if is_replacement:  # flows may wait for it; a first one is listed with its Dask half
                 self.on_ready(card)
 
@@ -280,8 +299,11 @@ class EmbeddedCluster:
         with self._open_log(name) as log:
             return await start(arguments, stdout=log, stderr=log, cwd=self._work_dir)
 
+    def _log_file(self, name: str) -> Path:
+        return self._folder / "logs" / f"{name}.log"
+
     def _open_log(self, name: str) -> IO[bytes]:
-        path = self._folder / "logs" / f"{name}.log"
+        path = self._log_file(name)
         path.parent.mkdir(exist_ok=True)
         longer = path.exists() and path.stat().st_size > MAX_LOG_BYTES
         return path.open("wb" if longer else "ab")

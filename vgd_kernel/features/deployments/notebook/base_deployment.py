@@ -138,6 +138,9 @@ class BaseDeployment(ExtendedRun):
                     self._log_trouble(status)
                     break
                 time.sleep(0.05)
+            else:
+                if (status := self.status())["state"] == "waiting":
+                    logger.warning('Deployment "%s" is waiting: %s', self.name, status["reason"])
         return self
 
     def _has_workers(self) -> bool:
