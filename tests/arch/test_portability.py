@@ -17,7 +17,7 @@ RULES = [
         r"|psutil\.(LINUX|WINDOWS|MACOS|POSIX)|\bPLATFORM( [!=]=| (not )?in |\.startswith)"
         r"|\b(has|get)attr\((os|posix|select|signal|socket), \"",
         'if os.name == "nt":',
-        ("services/javascript/native.py",),
+        (),
     ),
     (
         "use system.posix",

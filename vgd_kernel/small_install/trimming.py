@@ -34,7 +34,7 @@ def zip_pip(site: Path) -> None:
         for bytecode in list(site.glob("pip/**/__pycache__")):
             shutil.rmtree(bytecode)
         shutil.make_archive(str(site / "pip"), "zip", site, "pip")
-        (site / "pip.pth").write_text("pip.zip\n", "ascii")
+        (site / "pip.pth").write_text("pip.zip\n", "ascii", newline="\n")
         shutil.rmtree(site / "pip")
 
 

@@ -274,6 +274,17 @@ def delete_locked(path: Path, file: IO[Any]) -> None:
             path.unlink(missing_ok=True)
 
 
+def anonymous_file(name: str, folder: Path) -> int:
+    """Open a file that has no path: in memory, or else in a folder. Not for Windows."""
+    import tempfile
+
+    if create := getattr(os, "memfd_create", None):  # conda-forge's Python lacks it
+        return int(create(name))
+    descriptor, path = tempfile.mkstemp(prefix=name, dir=folder)
+    Path(path).unlink()
+    return descriptor
+
+
 def own_temporary_file(name: str) -> Path:
     """Return a path that all processes of this user agree on."""
     import tempfile
@@ -316,6 +327,7 @@ __all__ = (
     "BINARY",
     "CAN_MOVE_OPEN_FILES",
     "DRAFT_SUFFIX",
+    "anonymous_file",
     "atomic_writer",
     "delete_locked",
     "disk_bytes",

@@ -32,6 +32,9 @@ HAS_PROCFS = CAN_FORK and hasattr(os, "O_PATH")
 HAS_KERNEL_SANDBOX = CAN_FORK and sys.platform == "linux"
 """Whether the kernel can be asked for Landlock and seccomp."""
 
+HAS_ELF_LIBRARIES = sys.platform == "linux"
+"""Whether shared libraries have the format and the C++ names of Linux."""
+
 HAS_USER_IDS = hasattr(os, "getuid")
 
 SUPPORTS_SYSTEMD = CAN_FORK and sys.platform == "linux"
@@ -82,6 +85,7 @@ __all__ = (
     "CAN_INTERRUPT_PROGRAMS",
     "CAN_PASS_SOCKETS",
     "CAN_REPLACE_PROCESS",
+    "HAS_ELF_LIBRARIES",
     "HAS_KERNEL_SANDBOX",
     "HAS_PROCFS",
     "HAS_USER_IDS",

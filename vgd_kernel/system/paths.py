@@ -40,12 +40,12 @@ def _folded(path: PurePath) -> PurePath:
     return PurePath(unicodedata.normalize("NFD", str(path).casefold()))
 
 
-def relative_path(path: PurePath, start: PurePath) -> str:
+def relative_path(path: PurePath | str, start: PurePath | str) -> str:
     """Return a path to store: with slashes, and absolute if it is on another drive."""
     try:
         return PurePath(os.path.relpath(path, start)).as_posix()
     except ValueError:
-        return path.as_posix()
+        return PurePath(path).as_posix()
 
 
 def file_uri(path: PurePath) -> str:

@@ -12,12 +12,11 @@ import contextlib
 import itertools
 import mmap
 import os
-import tempfile
 import threading
 from pathlib import Path
 
 from vgd_kernel.system import posix
-from vgd_kernel.system.files import read_at
+from vgd_kernel.system.files import anonymous_file, read_at
 from vgd_kernel.system.host import HAS_PROCFS
 
 SLOT_BYTES = 256
@@ -47,7 +46,9 @@ class Activity:
         self._thread.offset = 0
         if HAS_PROCFS:
             with contextlib.suppress(OSError):
-                self._share(self._replace_file(key) if key else _anonymous_file())
+                self._share(
+                    self._replace_file(key) if key else anonymous_file(_NAME, _SHARED_MEMORY)
+                )
 
     def _replace_file(self, key: str) -> int:
         path = _SHARED_MEMORY / f"{_NAME}-{posix.getuid()}-{key}"
@@ -116,14 +117,6 @@ class ActivityReader:
         if self._descriptor is not None:
             os.close(self._descriptor)
             self._descriptor = None
-
-
-def _anonymous_file() -> int:
-    if create := getattr(os, "memfd_create", None):  # conda-forge's Python lacks it
-        return int(create(_NAME))
-    descriptor, path = tempfile.mkstemp(prefix=_NAME, dir=_SHARED_MEMORY)
-    Path(path).unlink()
-    return descriptor
 
 
 def _active(record: bytes) -> frozenset[str]:

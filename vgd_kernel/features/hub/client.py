@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import os
 import posixpath
 from collections.abc import Iterable, Mapping
 from pathlib import Path
@@ -17,6 +16,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.base_client import Json, url_path
 from vgd_kernel.services.finding import local_servers, servers_with
 from vgd_kernel.services.rights.group_files import check_size
+from vgd_kernel.system.paths import relative_path
 
 
 class HubCalls(JobCalls):
@@ -164,7 +164,7 @@ def _files_in(named: Path) -> list[Path]:
 
 def _beside(path: str, target: Path, file: Path) -> str:
     """Return where a file must be in the space, to lie from the target's path as it does here."""
-    way = Path(os.path.relpath(file, target.parent)).as_posix()
+    way = relative_path(file, target.parent)
     place = posixpath.normpath(posixpath.join(posixpath.dirname(path), way))
     if place.partition("/")[0] != path.partition("/")[0]:
         raise FlowError(

@@ -38,6 +38,7 @@ from vgd_kernel.services.moves import Move
 from vgd_kernel.services.moves.notebook_nodes import retarget
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
+from vgd_kernel.system.paths import relative_path
 
 _APPROVE = "A user with the jobs:change permission can review and approve it: vgd job approve"
 
@@ -254,7 +255,7 @@ class Approvals:
 
     def _uses(self, job: Job, text: str) -> dict[str, str]:
         files = used_files(self._root / job.target, text, self._root)
-        return {Path(os.path.relpath(f, self._root)).as_posix(): file_digest(f) for f in files}
+        return {relative_path(f, self._root): file_digest(f) for f in files}
 
     def _changed(self, job: Job, approval: Approval) -> list[str]:
         return self._differences(job, approval, self._current(job, ""))

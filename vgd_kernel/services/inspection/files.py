@@ -19,6 +19,7 @@ from typing import IO, Any
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import absolute_file, folder_of
 from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.system.paths import relative_path
 
 MAX_LISTED = 2000
 """Entries of one folder that are sent; a search finds the others."""
@@ -177,7 +178,7 @@ def _named(file: Path, base: Path | None, *roots: Path) -> str:
         is_served = any(base.is_relative_to(root.resolve()) for root in roots)
         if file.anchor != base.anchor or (not is_served and file.parts[:2] != base.parts[:2]):
             return file.as_posix()
-    name = Path(os.path.relpath(file, base)).as_posix()
+    name = relative_path(file, base)
     return f"./{name}" if name.startswith(("~", " ", '"')) else name
 
 

@@ -7,11 +7,11 @@ written in it. What a name does not say (results, three small structures) is kno
 from __future__ import annotations
 
 import ctypes
-import sys
 from functools import lru_cache
 from typing import Any
 
 from vgd_kernel.services.javascript.v8 import FLAGS
+from vgd_kernel.system.host import HAS_ELF_LIBRARIES
 
 _KNOWN = b"14.4.258.23"
 """The V8 whose interface was read for this file; mini-racer 0.14.1 has it."""
@@ -189,7 +189,7 @@ def native() -> Native | None:
     """
     from py_mini_racer._dll import LibAlreadyInitializedError, init_mini_racer
 
-    if not sys.platform.startswith("linux"):
+    if not HAS_ELF_LIBRARIES:
         return None
     try:
         library = init_mini_racer(flags=FLAGS)

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import glob
-import os
 from dataclasses import dataclass
 from pathlib import Path
+
+from vgd_kernel.system.paths import relative_path
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +63,7 @@ class Move:
 
 def relative(path: Path, folder: Path) -> str:
     """Return a path relative to a folder, with forward slashes and ``..`` where needed."""
-    return Path(os.path.relpath(path, folder)).as_posix()
+    return relative_path(path, folder)
 
 
 __all__ = ("Move", "relative")
