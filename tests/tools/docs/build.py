@@ -104,6 +104,9 @@ def build(output: Path, *, run: bool, builder: str = "html") -> int:
     write_sources(sources)
     notebooks.write(sources / "notebooks", kept=output.with_name("site-notebooks") if run else None)
     link_generated_pages(sources / "notebooks/reference/README.md")
+    for page in sources.glob("notebooks/reference/*.md"):  # the README is the site's index
+        text = page.read_text("utf-8").replace("](../../README.md", "](../../index.md")
+        page.write_text(text, "utf-8")
     options = ["-c", str(Path(__file__).parent), "-W", "--keep-going", "-q"]
     return sphinx([*options, "-b", builder, str(sources), str(output)])
 
