@@ -72,8 +72,9 @@ def test_the_main_job_runs_on_the_python_of_windows(wheel, constraints, tmp_path
     # Wine 8 lacks this library, from which extensions in Rust take random numbers.
     (home / "random.def").write_text("EXPORTS\nProcessPrng = advapi32.SystemFunction036\n")
     call("ld", "-mi386pep", "--dll", "-e0", "-o", "bcryptprimitives.dll", "random.def", cwd=home)
-    # Nor does it have PssCaptureSnapshot, with which Python finds its parent, or all of WMI.
+    # Nor does it have PssCaptureSnapshot, with which Python finds its parent, CopyFile2 or WMI.
     patch = "import os; os.getppid = lambda: __import__('psutil').Process().ppid()\n"
+    patch += "import _winapi; del _winapi.CopyFile2\n"
     (home / "DLLs/_wmi.pyd").unlink()
     (home / "Lib/site-packages/sitecustomize.py").write_text(patch)
     wine = {
