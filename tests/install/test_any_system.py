@@ -110,8 +110,9 @@ def test_files_and_piped_output_are_utf8(tmp_path):
 
 @pytest.mark.parametrize("name", ["VGD.TOML", "vgd.toml.", "vgd.toml ", "vgd.toml::$DATA"])
 def test_the_sandbox_refuses_every_name_of_a_reserved_file(tmp_path, name):
-    guard = guard_for({Policy: Policy(write=(str(tmp_path),))})
+    guard = guard_for({Policy: Policy(confined=True, write=(str(tmp_path),))})
     assert not guard.refusal(tmp_path / "other.toml", write=True)
+    assert guard.refusal(tmp_path / "vgd.toml", write=True)
     if not guard.refusal(tmp_path / name, write=True):
         (tmp_path / name).touch()
     assert not (tmp_path / "vgd.toml").exists()
