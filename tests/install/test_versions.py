@@ -112,7 +112,7 @@ def test_each_lower_bound_is_in_one_of_the_lowest_environments():
         for bound in each.specifier
         if bound.operator == ">=" and (each.marker is None or each.marker.evaluate())
     }
-    assert not bounds - {(name, Version(version)) for name, version in pins}
+    assert sorted(bounds - {(name, Version(version)) for name, version in pins}) == []
 
 
 @pytest.mark.parametrize("extras", LOWEST, ids=lambda extras: extras.split(" ")[0] or "core")
