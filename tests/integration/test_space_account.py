@@ -35,6 +35,7 @@ def test_what_a_person_writes_runs_as_the_account_of_the_spaces(open_folder, mon
     nobody = find_account("nobody")
     assert home.account is not None
     variables = {**os.environ, "VGD_STATE_DIR": home.state, **home.account.variables()}
+    del variables["JUPYTER_RUNTIME_DIR"]  # the private folder of this test process
     if Path(sys.executable).resolve().is_relative_to("/root"):
         # an interpreter in root's own home is for root alone: the system's, with our packages
         monkeypatch.setattr(sys, "executable", f"/usr/bin/{VERSION}")

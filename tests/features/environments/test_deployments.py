@@ -250,10 +250,7 @@ async def test_a_folder_added_to_the_path_has_the_modules_of_the_revision(site):
 
 
 async def test_a_worker_without_uv_installs_packages_and_their_programs(site, monkeypatch):
-    def find_uv():
-        raise PackageError("missing")
-
-    monkeypatch.setattr("vgd_kernel.features.environments.prepared.find_uv", find_uv)
+    monkeypatch.setattr("vgd_kernel.features.environments.prepared.has_uv", lambda: False)
     monkeypatch.delattr("vgd_kernel.features.environments.prepared.install")
     files = {
         "gauge-3.data/purelib/gauge.py": "def main(): print(3, end='')",
