@@ -24,6 +24,7 @@ from vgd_kernel.settings import (
     state_folder,
     whole_environment,
 )
+from vgd_kernel.system.tls_errors import isolate_tls_errors
 from vgd_server.file_intake import FileIntake
 from vgd_server.forwarding import Forwarder
 from vgd_server.headless_app import HeadlessApp
@@ -58,6 +59,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         """Hand the handlers what they share."""
         environment = whole_environment()
         drop_secret_variables()
+        isolate_tls_errors()
         if self.state_dir:
             environment["VGD_STATE_DIR"] = self.state_dir
         settings = cache(partial(self._read, environment))

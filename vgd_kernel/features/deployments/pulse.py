@@ -17,6 +17,7 @@ import time
 from collections.abc import Callable
 
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
+from vgd_kernel.system.tls_errors import isolate_tls_errors
 
 INTERVAL_S = 0.25
 """Eight beats may be missed before a worker counts as lost after two seconds."""
@@ -45,6 +46,7 @@ class Pulse:
 
     def __init__(self, host: str, context: ssl.SSLContext | None = None, port: int = 0) -> None:
         """Listen on an address; port 0 is any."""
+        isolate_tls_errors()
         self._context = context
         self._greeted: dict[ssl.SSLSocket, int] = {}
         self._listeners: list[socket.socket] = []

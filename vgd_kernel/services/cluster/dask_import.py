@@ -6,6 +6,7 @@ import logging
 from types import ModuleType
 
 from vgd_kernel.engine.collector import without_collector
+from vgd_kernel.system.tls_errors import isolate_tls_errors
 
 QUIET = {
     "distributed": {
@@ -29,6 +30,7 @@ def import_distributed(level: int = logging.ERROR) -> ModuleType:
     """
     import dask.config
 
+    isolate_tls_errors()
     if not dask.config.get("logging", None):
         dask.config.set({"logging": {"version": 1, "incremental": True}})
     with without_collector():  # of a large import nothing is garbage

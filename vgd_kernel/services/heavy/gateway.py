@@ -7,10 +7,12 @@ on when we leave, for other processes of the person, until the gateway ends it (
 
 from __future__ import annotations
 
+import contextlib
 from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.libraries import import_failure
+from vgd_kernel.system.tls_errors import isolate_tls_errors
 
 MARK = "gateway+"
 """Begin of the address of a gateway, where that of a scheduler might stand."""
@@ -40,7 +42,9 @@ def connect(address: str) -> Any:
         else:
             cluster = gateway.new_cluster(shutdown_on_close=False)
             cluster.adapt(minimum=1)
-        return cluster.get_client(set_as_default=False)
+        client = cluster.get_client(set_as_default=False)
+        with contextlib.suppress(ImportError):  # the scheduler may have an older release
+            client.run_on_scheduler(isolate_tls_errors)
     except Exception as error:  # noqa: BLE001 - aiohttp's, the gateway's, Dask's
         raise PlatformError(
             f"The Dask Gateway at {address.removeprefix(MARK)} did not provide a cluster: "
@@ -51,6 +55,7 @@ def connect(address: str) -> Any:
         if gateway is not None:
             gateway.close()
             _forget(gateway)
+    return client
 
 
 def leave(client: Any) -> None:
