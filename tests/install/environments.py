@@ -62,7 +62,7 @@ def install(programs: Path, *asked: str | Path) -> None:
 
 def make_environment(folder: Path) -> Path:
     """Make an empty virtual environment and return the folder of its programs."""
-    venv.create(folder)
+    venv.create(folder, symlinks=True)
     return folder / "bin"
 
 

@@ -107,7 +107,7 @@ _CODE: dict[str, dict[str, str]] = {
         "signals a thread natively": "call(234, 131, @PID@, @PID@, 9)",
         "traces a process": "libc.ptrace(0x4206, @PID@, 0, 0)",
         "reads the memory of a process": "libc.process_vm_readv(@PID@, None, 0, None, 0, 0)",
-        "takes a handle of a process": "os.pidfd_open(@PID@)",
+        "takes a handle of a process": "call(434, 434, @PID@, 0)",
         "enters a namespace of its own": "libc.unshare(0x10000000)",
         "changes its root": "os.chroot('.')",
         "makes a socket natively": "fd = libc.socket(2, 1, 0)\n"
@@ -119,7 +119,7 @@ _CODE: dict[str, dict[str, str]] = {
         "resource.prlimit(@PID@, resource.RLIMIT_CORE, (0, 0))",
         "raises its own limit": "native(libc.setrlimit(2, bytes([255] * 16)))",
         "outlives its zygote": "native(libc.prctl(1, 0, 0, 0, 0))",
-        "keeps a file in memory": "os.memfd_create('hidden')",
+        "keeps a file in memory": "call(319, 279, b'hidden', 0)",
     },
     "crash": {
         "reads address 0": "ctypes.string_at(0)",
