@@ -107,7 +107,7 @@ def _bound(statement: ast.stmt) -> Iterator[str]:
 def _used(node: ast.AST) -> set[str]:
     """Return the names that a statement or an expression takes from outside of itself."""
     text = textwrap.indent(ast.unparse(node), "    ")
-    (table,) = symtable.symtable(f"async def _():\n{text}", "cell", "exec").get_children()
+    table = symtable.symtable(f"async def _():\n{text}", "cell", "exec").lookup("_").get_namespace()
     names = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_referenced()}
     return names | set(_outer(table.get_children()))
 
