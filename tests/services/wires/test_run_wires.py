@@ -4,6 +4,7 @@ import asyncio
 from dataclasses import replace
 from typing import ClassVar
 
+import pandas as pd
 import pytest
 import pytest_asyncio
 from ports import free_port
@@ -299,3 +300,21 @@ async def test_a_backlog_enters_the_receiving_run_a_part_at_a_time(cluster):
     receiving.debugger.unpause()
     await until(lambda: len(cluster.got["b"]) == 10_000)
     assert [msg["payload"] for msg in cluster.got["b"]] == list(range(10_000))
+
+
+async def test_a_table_for_a_worker_without_pandas_does_not_take_its_batch_along(
+    cluster, monkeypatch
+):
+    def without_pandas(*_):
+        raise ModuleNotFoundError("No module named 'pandas'")
+
+    monkeypatch.setattr("vgd_kernel.services.tables.arrow.from_arrow", without_pandas)
+    monkeypatch.setattr("vgd_kernel.services.tables.columns.put_together", without_pandas)
+    crossing = await cluster.start([node("a", "b"), node("b", at="x")], tap=["b"])
+    await cluster.connect("a", "b")
+    large = bytes(1_000_000)
+    for payload in (1, {"table": pd.DataFrame({"a": [1]})}, large, 4):
+        cluster.send("a", {"payload": payload})
+    await cluster.until_settled()
+    assert [msg["payload"] for msg in cluster.got["b"]] == ["first", 1, large, 4]
+    assert "No module named 'pandas'" in cluster.wires[crossing.to].faults()[0].cause

@@ -171,6 +171,12 @@ class _Apart:
         self.data = data
 
 
+class Incomplete(dict[str, Any]):
+    """A message with None for each value whose library is missing here."""
+
+    error: ImportError
+
+
 class Unpacker:
     """Makes messages of parcels."""
 
@@ -198,6 +204,31 @@ class Unpacker:
         messages: list[Message] = self._decode(body)
         return messages
 
+    def salvage(self, body: bytes, apart: Sequence[bytes], borrow: Borrow) -> list[Message]:
+        """Like `unpack`, but a missing library makes only its own message `Incomplete`."""
+        import msgspec
+
+        errors: list[ImportError] = []
+
+        def restore_or_omit(code: int, data: memoryview) -> Any:
+            try:
+                return lenient._restore(code, data)
+            except ImportError as error:
+                errors.append(error)
+                return None
+
+        lenient, messages = Unpacker(), []
+        lenient._apart, lenient._borrow = apart, borrow
+        lenient._decode = msgspec.msgpack.Decoder(ext_hook=restore_or_omit).decode
+        for packed in msgspec.msgpack.decode(body, type=list[msgspec.Raw]):
+            msg = lenient._decode(packed)
+            if errors:
+                msg = Incomplete(msg)
+                msg.error = errors[-1]
+                errors.clear()
+            messages.append(msg)
+        return messages
+
     def _take(self) -> bytes:
         self._next += 1
         return self._apart[self._next - 1]
@@ -210,9 +241,10 @@ class Unpacker:
         inner = self._decode(data)
         match code:
             case 41:  # _ARRAY
+                buffer = self._take()  # also if the import fails, or the next value would get it
                 import numpy
 
-                array = numpy.frombuffer(self._take(), numpy.uint8)
+                array = numpy.frombuffer(buffer, numpy.uint8)
                 return array.copy().view(inner[0]).reshape(inner[1])
             case 42:  # _OBJECTS
                 import numpy
@@ -229,9 +261,10 @@ class Unpacker:
             case 45:  # _RESPONSE
                 return self._borrow(inner[0], HttpRequest(inner[1]))
             case 46:  # _ARROW
+                stream = [self._take() for _ in range(inner[1])]
                 from vgd_kernel.services.tables.arrow import from_arrow
 
-                return from_arrow(inner[0], [self._take() for _ in range(inner[1])])
+                return from_arrow(inner[0], stream)
         raise ValueError(f"unknown value kind {code}; the other worker is newer than this one")
 
 
@@ -263,6 +296,7 @@ __all__ = (
     "APART_BYTES",
     "PORTABLE",
     "Borrow",
+    "Incomplete",
     "Lend",
     "Packer",
     "Parcel",

@@ -37,6 +37,7 @@ class Delivery:
 
     take: Take
     tell: Callable[[Event], None]
+    has_incomplete: bool = False
 
     def __call__(self) -> None:
         """Report that the batch is handled or stored."""
@@ -87,7 +88,14 @@ class Receiver:
     def _hand_on(self, take: Take, more: Sequence[bytes]) -> None:
         done = Delivery(take, self._tell)
         try:
-            messages = self._unpacker.unpack(more[0], more[1:], partial(self._borrow, take))
+            batch = more[0], more[1:], partial(self._borrow, take)
+            try:
+                messages = self._unpacker.unpack(*batch)
+            except ImportError:
+                if self.on_unreadable is None:
+                    raise
+                messages = self._unpacker.salvage(*batch)
+                done = Delivery(take, self._tell, has_incomplete=True)
         except Exception as error:
             logger.exception(
                 "Cannot read messages from another worker. Check that both run the same version"

@@ -35,6 +35,7 @@ from vgd_kernel.engine.load import Load
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.libraries import install_command
 from vgd_kernel.model.message import SENDER, Message, clone
 from vgd_kernel.model.mqtt import MqttConnector
 from vgd_kernel.model.partitions import Crossing
@@ -44,6 +45,7 @@ from vgd_kernel.services.wires.exchange import Exchange, channel_to
 from vgd_kernel.services.wires.lane import when_all
 from vgd_kernel.services.wires.link import Peer
 from vgd_kernel.services.wires.outlet_events import Lost
+from vgd_kernel.services.wires.parcels import Incomplete
 from vgd_kernel.services.wires.receiver import Delivery, Receiver
 from vgd_kernel.services.wires.shift import RECALLED, Shift
 from vgd_kernel.services.wires.wire import Wire
@@ -308,12 +310,28 @@ class RunWires:
             stop_listening()
 
         receiver = self._exchange.receive(channel_to(self._channel(id), self._copy), take)
-        receiver.on_unreadable = lambda error: self._run.custody.give_up(
-            self._ends[id].targets[0],
+        receiver.on_unreadable = lambda error: self._give_up(
+            id,
             {"payload": None},
             f"its batch from another worker cannot be read here ({error!r:.200})",
         )
         self._receivers[id] = _End(receiver, load, forget)
+
+    def _give_up(self, id: str, msg: Message, reason: str) -> None:
+        self._losses[id] = time.monotonic(), reason
+        self._receivers[id].load.dropped += 1
+        self._run.custody.give_up(self._ends[id].targets[0], msg, reason)
+
+    def _is_complete(self, id: str, msg: Message) -> bool:
+        """Tell whether all values of a message were read; if not, it becomes a dead letter."""
+        if not isinstance(msg, Incomplete):
+            return True
+        reason = (
+            f"a table or array needs a package that this worker lacks ({msg.error}). Send a list "
+            f"of rows instead, or run {install_command('tables')} there"
+        )
+        self._give_up(id, dict(msg), reason)
+        return False
 
     def _hand_on(self, id: str, messages: list[Message], done: Callable[[], None]) -> None:
         if isinstance(done, Delivery):  # a checkpoint may have them, though they were sent again
@@ -321,6 +339,8 @@ class RunWires:
             size = len(messages)
             if repeats := custody.count_repeats(f"{id}/{take.lane}", take.sender, take.last, size):
                 messages = messages[repeats:]
+            if done.has_incomplete:
+                messages = [msg for msg in messages if self._is_complete(id, msg)]
         self.handle(partial(self._deliver, messages, self._ends[id]), done)
 
     def handle(self, send: Callable[[], None], done: Callable[[], None]) -> None:
