@@ -113,3 +113,11 @@ def test_a_text_among_the_numbers_is_named_in_the_figure(summary: str) -> None:
     drawn = figure(table, xColumn="day", yColumns="sold", summary=summary)
     assert drawn["data"][0]["y"][::2] == [1, 3]
     assert '"&lt;b>" in row 2' in drawn["layout"]["title"]["subtitle"]["text"]
+
+
+@pytest.mark.parametrize("shape", [list, pd.DataFrame])
+@pytest.mark.parametrize("kind", ["bar", "box"])
+def test_the_empty_category_is_drawn(shape, kind):
+    rows = [{"region": "North", "sum": 1}, {"region": None, "sum": 2}]
+    (trace,) = figure(shape(rows), kind=kind, xColumn="region", yColumns="sum")["data"]
+    assert (trace["x"], trace["y"]) == (["North", "(empty)"], [1, 2])

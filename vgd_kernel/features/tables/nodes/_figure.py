@@ -42,6 +42,7 @@ _TRACES: Mapping[Kind, Mapping[str, Any]] = {
     "box": {"type": "box"},
 }
 _TAG = re.compile(r"<(?=/?(?:a|b|i|s|u|br|em|span|strong|sub|sup)\b)", re.IGNORECASE)
+_DATE = re.compile(r"\d{4}-\d\d")
 _PLACES = {
     "latitude": ("lat", "latitude", "breite"),
     "longitude": ("lon", "lng", "long", "longitude", "länge"),
@@ -222,7 +223,16 @@ def _trace(rows: Sequence[Row], chart: Chart, name: str) -> Json:
         return trace | {"x": _cells(rows, name), **weights}
     if chart.kind == "box" and (chart.color or chart.y[1:]) and chart.x:
         trace["offsetgroup"] = f"{name} {rows[0].get(chart.color)}"
-    return trace | {"y": _cells(rows, name)} | ({"x": _cells(rows, chart.x)} if chart.x else {})
+    trace["y"] = _cells(rows, name)
+    if chart.x:
+        trace["x"] = cells = _cells(rows, chart.x)
+        if chart.kind in ("bar", "box") and None in cells and _are_categories(cells):
+            trace["x"] = [_label(None) if cell is None else cell for cell in cells]
+    return trace
+
+
+def _are_categories(cells: list[Any]) -> bool:
+    return any(isinstance(cell, str) and not _DATE.match(cell) for cell in cells)
 
 
 def _points(rows: Sequence[Row], chart: Chart) -> Json:
@@ -255,7 +265,7 @@ def _heat_map(rows: Sequence[Row], chart: Chart) -> Json:
 def _in_order(values: list[Any]) -> list[Any]:
     """Return each value once; numbers and dates ascend, words stay as they came."""
     distinct = [value for value in dict.fromkeys(values) if value is not None]
-    are_dates = all(isinstance(v, str) and re.match(r"\d{4}-\d\d", v) for v in distinct)
+    are_dates = all(isinstance(v, str) and _DATE.match(v) for v in distinct)
     are_numbers = all(isinstance(value, (int, float)) for value in distinct)
     return sorted(distinct) if are_dates or are_numbers else distinct
 
