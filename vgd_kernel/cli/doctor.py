@@ -16,7 +16,7 @@ from typing import Literal, NamedTuple
 from packaging.requirements import Requirement
 
 from vgd_kernel.feature import part_names
-from vgd_kernel.model.libraries import install_command
+from vgd_kernel.model.libraries import install_command, known_remedy
 from vgd_kernel.model.registry import installed
 
 NAME = "doctor"
@@ -116,7 +116,8 @@ def _loads(name: str, load: Callable[[], object]) -> Check:
     try:
         load()
     except Exception as error:  # noqa: BLE001 - an import may raise anything
-        return Check("failed", name, f"{type(error).__name__}: {error}")
+        detail = f"{type(error).__name__}: {error}. {known_remedy(error)}".removesuffix(". ")
+        return Check("failed", name, detail)
     return Check("ok", name)
 
 

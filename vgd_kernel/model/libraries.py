@@ -43,10 +43,19 @@ def is_missing(error: ImportError) -> bool:
     return not (_is_there(package) if module is None else getattr(module, "__file__", None))
 
 
+def known_remedy(error: BaseException) -> str:
+    """Return the remedy for a conflict that packages do not declare to pip, if it is one."""
+    if "pyarrow requires NumPy 2" in str(error):
+        return 'To keep NumPy 1, run pip install "pyarrow<26".'
+    return ""
+
+
 def import_failure(error: ImportError, extra: str) -> str:
     """Return the cause and the remedy for a failed import of a library of an extra."""
     if is_missing(error):
         return f"{error.name} is not installed. Run {install_command(extra)}."
+    if remedy := known_remedy(error):
+        return f"An installed package failed to load: {error}. {remedy}"
     return (
         f"An installed package failed to load: {error}. Run `vgd doctor` to check its version, or "
         f"{install_command(extra)}."
@@ -105,6 +114,7 @@ __all__ = (
     "install_command",
     "is_image",
     "is_missing",
+    "known_remedy",
     "load_beside",
     "need_libraries",
 )
