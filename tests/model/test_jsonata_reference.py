@@ -18,7 +18,7 @@ def _reference(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "value", [None, UNDEFINED, b"\0", Decimal("1.10"), -math.inf, 'NaN \\" Infinity', "😀\ud800"]
+    "value", [None, UNDEFINED, b"\0", Decimal(1) / 3, -math.inf, 'NaN \\" Infinity', "😀\ud800"]
 )
 def test_a_value_comes_back_as_it_is(value):
     assert compile_jsonata("(a)")({"a": value, "b": math.nan}) == value

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Mapping
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
-from functools import cache, partial
+from functools import cache, lru_cache, partial
 from pathlib import PurePath
 from typing import Any
 from uuid import UUID
@@ -142,7 +142,7 @@ def _compiled_by_reference(text: str, ctx: Context | None, moments: Moments | No
         expression.parse()
     except ExpressionError as error:
         raise ExpressionError(str(error), advice=_ADVICE) from None
-    legacy = bool(LEGACY.search(text))
+    legacy, warn = bool(LEGACY.search(text)), _table_warning(text, ctx)
 
     def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
         stashes[:] = [stash := Stash()]
@@ -152,6 +152,7 @@ def _compiled_by_reference(text: str, ctx: Context | None, moments: Moments | No
             result = expression.evaluate({"msg": msg} if legacy else msg, bindings, stash.hide)
         finally:
             stashes.clear()
+            warn(stash)
         return stash.show(result) if stash.values else result
 
     return evaluate
@@ -205,7 +206,7 @@ def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evalua
     except ValueError as error:
         raise ExpressionError(jsonata_error(str(error), text), advice=_ADVICE) from None
     legacy, kept = bool(LEGACY.search(text)), OwnThread((expression, exists))
-    writes = _WRITES.search(text) is not None
+    writes, warn = _WRITES.search(text) is not None, _table_warning(text, ctx)
 
     def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
         data = {"msg": msg} if legacy else msg
@@ -225,6 +226,7 @@ def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evalua
         if moments is not None:
             moments.stash = stash
         data, bindings = stash.hide(data), stash.hide(bindings)
+        warn(stash)
         stashes.append(stash)
         try:
             result = expression.evaluate(data, bindings)
@@ -339,6 +341,7 @@ class Stash:
     def __init__(self) -> None:
         """Start without any."""
         self.values: list[Any] = []
+        self.table_keys: list[str] = []
         self._around: set[int] = set()
 
     def hide(self, value: Any) -> Any:
@@ -353,18 +356,24 @@ class Stash:
             advice = "expected at most a few hundred levels. Extract the part that you need first."
             raise ExpressionError("The message is nested too deeply", advice=advice) from None
 
-    def _hidden(self, value: Any) -> Any:
+    def _hidden(self, value: Any, key: Any = None) -> Any:
         if type(value) is int and not -_MOST < value < _MOST:
             return float(value)  # as in JavaScript, where all numbers are
         if value is None or isinstance(value, (str, bool, int, float)):
             return value
         if not isinstance(value, (Mapping, list, tuple)) or id(value) in self._around:
+            if isinstance(value, Decimal) and _fits_float(value):
+                return float(value)  # as jsonatapy reads it
+            if isinstance(own := own_value(value), (int, float)) and value.dtype.kind != "m":
+                return self._hidden(own)
+            if isinstance(key, str) and hasattr(type(value), "itertuples"):
+                self.table_keys.append(key)
             self.values.append(value)
             return {_MARK: len(self.values) - 1}
         self._around.add(id(value))
         copied: Any
         if isinstance(value, Mapping):
-            copied = {str(k): self._hidden(v) for k, v in value.items() if v is not UNDEFINED}
+            copied = {str(k): self._hidden(v, k) for k, v in value.items() if v is not UNDEFINED}
         else:
             copied = [self._hidden(item) for item in value]
         self._around.discard(id(value))
@@ -387,6 +396,31 @@ class Stash:
                 return self.values[int(value[_MARK])]
             return {key: self.show(item) for key, item in value.items()}
         return [self.show(item) for item in value] if isinstance(value, list) else value
+
+
+def _fits_float(number: Decimal) -> bool:
+    return number.is_finite() and Decimal(repr(float(number))) == number
+
+
+def _table_warning(text: str, ctx: Context | None) -> Callable[[Stash], None]:
+    """Return a function that warns, once for each key, if an expression looks into a DataFrame."""
+
+    @lru_cache
+    def check(key: str) -> None:
+        name = re.escape(key)
+        inside = rf"\b{name}\s*[.\[{{]|\$(count|map|filter|sort)\([\w.\s]*\b{name}\s*[,)]"
+        if ctx is not None and re.search(inside, text):
+            ctx.log(
+                f'JSONata cannot read the DataFrame in "{key}". Convert it to rows with a '
+                "dataframe node first.",
+                level="warn",
+            )
+
+    def warn(stash: Stash) -> None:
+        for key in stash.table_keys:
+            check(key)
+
+    return warn
 
 
 def _skip(value: Any) -> None:

@@ -194,7 +194,8 @@ class Border:
         elif isinstance(value, Lent):
             return {"$vgd": "l", "i": value.number}
         if not isinstance(value, (dict, list, tuple)):
-            return {"$vgd": "h", "v": self._keep(value)}
+            is_table = hasattr(type(value), "itertuples")
+            return {"$vgd": "h", "v": self._keep(value)} | ({"t": 1} if is_table else {})
         if id(value) in ids:
             return {"$vgd": "r", "i": ids[id(value)]}
         if isinstance(value, ObjectValue):

@@ -30,6 +30,20 @@ class HostObject {
     Object.defineProperty(this, 'number', { value: number });
   }
 }
+// A DataFrame passes through unchanged. Code that takes it for an array gets one warning.
+class HostTable extends HostObject {}
+for (const key of ['length', 0])
+  Object.defineProperty(HostTable.prototype, key, {
+    get() {
+      const self = current();
+      if (!self.hasReadTable)
+        self.node.warn(
+          'JavaScript cannot read a DataFrame. Convert it to rows with a dataframe node first.'
+        );
+      self.hasReadTable = true;
+      return undefined;
+    }
+  });
 
 // -- crossing --------------------------------------------------------------------------------
 const plain = v =>
@@ -305,6 +319,7 @@ function revive(value, known) {
     case 'n':
       return Number(value.v);
     case 'h':
+      if (value.t) return new HostTable(value.v);
       return value.v < 0 ? responseOf(value.v) : new HostObject(value.v);
     case 'x':
       return foreignFunction(value.v);

@@ -1,0 +1,39 @@
+"""Values of NumPy, pandas and `decimal` in both JSONata engines."""
+
+import datetime
+from decimal import Decimal
+
+import numpy as np
+import pandas as pd
+import pytest
+from fallbacks import use_reference_jsonata
+
+from vgd_kernel import Flow, expr
+from vgd_kernel.model.js.jsonata import compile_jsonata
+
+
+@pytest.fixture(autouse=True, params=["native", "reference"])
+def _engine(request, monkeypatch):
+    if request.param == "reference":
+        use_reference_jsonata(monkeypatch)
+
+
+@pytest.mark.parametrize("three", [np.int64(3), np.uint8(3), np.float32(3), Decimal("3.00")])
+def test_numbers_and_booleans_count_as_such_beside_a_date(three):
+    day = datetime.date(2026, 1, 2)
+    evaluate = compile_jsonata("[day, n = 3, n * 2, no ? 1 : 0]")
+    assert evaluate({"day": day, "n": three, "no": np.False_}) == [day, True, 6, 0]
+
+
+@pytest.mark.parametrize(
+    ("text", "warnings"),
+    [("$sum(payload.a)", 1), ("$count(payload)", 1), ("payload[0].a", 1), ("[1 + 1, payload]", 0)],
+)
+def test_looking_into_a_table_is_reported_once(text, warnings):
+    flow = Flow("table")
+    flow.inject(name="in").change(result=expr.jsonata(text))
+    with flow.run() as run:
+        for _ in range(2):
+            run.send("in", {"payload": pd.DataFrame({"a": [1, 2]})})
+        assert run.wait(60)
+        assert sum("cannot read the DataFrame" in str(line) for line in run.logs()) == warnings
