@@ -12,6 +12,7 @@ import pytest
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together
 from vgd_kernel.services.wires.parcels import APART_BYTES, Packer, Unpacker, join
 
@@ -180,3 +181,9 @@ def test_what_cannot_travel_is_named(value, reason):
 def test_a_message_over_the_limit_says_how_large_it_is():
     with pytest.raises(MessageError, match=r"is 20,01. bytes, .* carries at most 10,000"):
         travel(b"x" * 20_000, most_bytes=10_000)
+
+
+def test_text_columns_of_pandas_3_are_read_by_older_versions_too():
+    parts, stream = to_arrow(pd.DataFrame({"k": ["a", None]}))
+    parts[3] = [{"str": 0}]
+    assert from_arrow(parts, stream)["k"].fillna("empty").tolist() == ["a", "empty"]

@@ -15,6 +15,7 @@ from typing import Any
 from vgd_kernel.services.tables.columns import (
     column_apart,
     column_together,
+    has_str_dtype,
     put_together,
     take_apart,
 )
@@ -114,6 +115,8 @@ def _to_series(kind: str, array: Any, memory: Any, address: int) -> Any:
     import numpy
     import pandas
 
+    if kind == "str" and not has_str_dtype():
+        kind = _TEXTS_WITH_NAN
     if kind == "category" or (kind.startswith("datetime64") and "," in kind):
         return array.to_pandas().copy()  # Arrow's type says it all
     if kind in ("object", _TEXTS_WITH_NAN):

@@ -172,9 +172,9 @@ class _Apart:
 
 
 class Incomplete(dict[str, Any]):
-    """A message with None for each value whose library is missing here."""
+    """A message with None for each value that this worker cannot rebuild."""
 
-    error: ImportError
+    error: Exception
 
 
 class Unpacker:
@@ -205,15 +205,17 @@ class Unpacker:
         return messages
 
     def salvage(self, body: bytes, apart: Sequence[bytes], borrow: Borrow) -> list[Message]:
-        """Like `unpack`, but a missing library makes only its own message `Incomplete`."""
+        """Like `unpack`, but an unreadable value makes only its own message `Incomplete`."""
         import msgspec
 
-        errors: list[ImportError] = []
+        errors: list[Exception] = []
 
         def restore_or_omit(code: int, data: memoryview) -> Any:
             try:
                 return lenient._restore(code, data)
-            except ImportError as error:
+            except Exception as error:
+                if code > _ARROW:  # of a newer worker; it may own some of the values in `apart`
+                    raise
                 errors.append(error)
                 return None
 

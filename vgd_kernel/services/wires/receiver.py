@@ -91,7 +91,7 @@ class Receiver:
             batch = more[0], more[1:], partial(self._borrow, take)
             try:
                 messages = self._unpacker.unpack(*batch)
-            except ImportError:
+            except Exception:
                 if self.on_unreadable is None:
                     raise
                 messages = self._unpacker.salvage(*batch)

@@ -326,10 +326,10 @@ class RunWires:
         """Tell whether all values of a message were read; if not, it becomes a dead letter."""
         if not isinstance(msg, Incomplete):
             return True
-        reason = (
-            f"a table or array needs a package that this worker lacks ({msg.error}). Send a list "
-            f"of rows instead, or run {install_command('tables')} there"
-        )
+        remedy = "Install the same versions of its library on both workers"
+        if isinstance(msg.error, ImportError):
+            remedy = f"Send plain lists instead, or run {install_command('tables')} there"
+        reason = f"the receiving worker cannot read a value ({msg.error!s:.200}). {remedy}"
         self._give_up(id, dict(msg), reason)
         return False
 
