@@ -29,7 +29,8 @@ sys.modules.update(dict.fromkeys(("langchain_openai", "mcp", "apprise", "rfc3987
 def faulty(tmp_path):
     """Variables under which a node type, a route and a library fail, and Plotly is too old."""
     (tmp_path / "sitecustomize.py").write_text(FAULTS)
-    (tmp_path / "onnxruntime.py").write_text("raise ImportError('DLL load failed')")
+    for name in ("onnxruntime", "python_calamine"):
+        (tmp_path / f"{name}.py").write_text("raise ImportError('DLL load failed')")
     (tmp_path / "plotly-4.0.dist-info").mkdir()
     (tmp_path / "plotly-4.0.dist-info/METADATA").write_text("Name: plotly\nVersion: 4.0\n")
     return os.environ | {"PYTHONPATH": str(tmp_path), "VGD_STATE_DIR": str(tmp_path / "state")}
@@ -48,6 +49,7 @@ def test_doctor_lists_each_failure_with_its_cause(faulty, tmp_path):
     assert "asn1" in failed["node types"]
     assert "asn1" in failed["server extension"]
     assert "DLL load failed" in failed["onnxruntime"]
+    assert "DLL load failed" in failed["python_calamine"]
     assert "visualgriddev[notify]" in absent["apprise"]
 
 

@@ -24,6 +24,12 @@ HELP = "check that node types, features and the server extension load in this en
 PERMISSION = ""
 
 _PACKAGE = "visualgriddev"
+_LOADED_ON_DEMAND = (
+    "aiohttp", "distributed", "duckdb", "faiss", "fsspec", "jsonatapy", "openpyxl", "polars",
+    "psycopg", "py_mini_racer", "pypdfium2", "python_calamine", "tokenizers", "uvicorn", "zmq",
+)  # fmt: skip
+"""Libraries that no node type requires by name; they are checked if they are installed."""
+
 _PARTS = ("settings", "run_services", "client", "flow_checks", "questions", "worker_part")
 
 
@@ -82,6 +88,7 @@ def _node_types() -> Iterator[Check]:
     failures = [Check("failed", "node types", text) for text in registry.broken.values()]
     yield from failures or [Check("ok", f"{len(types)} node types")]
     extras = {name: cls.spec.extra for cls in types.values() for name in cls.spec.modules}
+    extras |= {name: "" for name in _LOADED_ON_DEMAND if find_spec(name)}
     for module, extra in sorted(extras.items()):
         if find_spec(module.partition(".")[0]) is None:
             advice = f" To use the nodes that need it, run {install_command(extra)}."
