@@ -3,12 +3,18 @@
 import pytest
 from environments import ROOT, UV, call, install
 from test_platforms import run_main_job
+from test_versions import run_tests
 
 pytestmark = [
     pytest.mark.install,
     pytest.mark.timeout(1500),
     pytest.mark.long("install/test_packaging.py"),
 ]
+
+INTROSPECTION_TESTS = """
+    model/test_cell_names.py model/test_jsonata_python_values.py notebook/test_needed_code.py
+    nodes/function/test_python.py system/test_tls_errors.py
+"""
 
 
 @pytest.mark.parametrize("version", ["3.12", "3.13", "3.14"])
@@ -22,6 +28,7 @@ def test_the_main_job_runs(version, wheel, constraints, tmp_path):
     run_main_job([home / "bin/python"], tmp_path)
     code = "from vgd_kernel.model.js.jsonata import *; print(compile_jsonata('a * 2')({'a': 21}))"
     assert call(home / "bin/python", "-c", code, cwd=tmp_path) == "42\n"
+    run_tests(home / "bin", INTROSPECTION_TESTS)
 
 
 @pytest.mark.parametrize(

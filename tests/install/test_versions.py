@@ -38,6 +38,7 @@ LOWEST = {
     "": KERNEL_TESTS,
     "arrow dashboard mesh nodejs notify ocr serving sql tables telemetry": """
         features/tables/nodes features/sql features/serving services/heavy/test_pickling.py
+        services/wires/test_parcels.py
         features/deployments/test_dashboard.py features/monitoring/test_tracing.py
         features/jobs/nodes/test_sending.py services/mesh/test_node.py
         features/servers/test_member.py::test_a_server_that_still_believes_it_leads_is_fenced
@@ -94,7 +95,7 @@ def frozen(programs):
 def run_tests(programs, tests):
     install(programs, *frozen(programs), *TEST_TOOLS)
     pytest = (programs / "python", "-P", "-m", "pytest", "-q", "-o", "filterwarnings=ignore")
-    call(*pytest, *tests.split(), cwd=ROOT / "tests")
+    call(*pytest, f"--basetemp={programs.parents[1]}/tests", *tests.split(), cwd=ROOT / "tests")
 
 
 def run_main_job(programs, folder):

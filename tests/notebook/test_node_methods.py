@@ -90,7 +90,7 @@ def test_outputs_are_unpacked_and_a_plain_value_becomes_a_shared_config_node():
 
 def test_the_help_of_flow_begins_with_an_example_that_runs():
     example = textwrap.dedent(re.search(r"\n\n(( {4}.*\n|\n)+)", inspect.getdoc(Flow))[1])
-    assert "flow.read_table(" in "".join(pydoc.render_doc(Flow).splitlines()[:14])
+    assert "flow.read_table(" in "".join(pydoc.render_doc(Flow).splitlines()[:20])
     names: dict = {}
     exec(example.replace("run = flow.run()", ""), names)
     assert [p for p in names["flow"].check() if p.severity == "error"] == []

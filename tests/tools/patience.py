@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import pkgutil
 from collections.abc import Collection
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -98,7 +99,8 @@ def raise_limits(patch: pytest.MonkeyPatch, folders: Collection[str]) -> None:
                 patch.setattr(method, "__defaults__", (PATIENCE_S,))
     if {"features", "services"}.intersection(folders):
         for name in SERVICE_LIMITS:
-            patch.setattr(name, SERVICE_S)
+            if ".servers." not in name or find_spec("etcd3gw"):  # some test environments lack it
+                patch.setattr(name, SERVICE_S)
     if "integration" in folders:  # for servers that the product starts itself
         for name, value in server_variables().items():
             patch.setenv(name, value)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import importlib
 import sys
+from importlib.util import find_spec
 from types import ModuleType
 from typing import Any
 
@@ -36,7 +37,8 @@ def _package() -> ModuleType:
 
 def load_addresses_later() -> None:
     """Let the package be loaded when it is used; call this before jsonschema is imported."""
-    sys.modules.setdefault(_NAME, _Later(_NAME))
+    if _NAME not in sys.modules and find_spec(_NAME):  # an older jsonschema comes without it
+        sys.modules[_NAME] = _Later(_NAME)
 
 
 __all__ = ("load_addresses_later",)

@@ -17,6 +17,9 @@ from dataclasses import dataclass, field
 CHANGERS = frozenset({"shuffle", "heapify", "heappush", "heappop", "heapreplace", "insort"})
 """Functions of Python's library that change what they get."""
 
+_IMPLICIT = frozenset({"__classdict__", "__conditional_annotations__"})
+"""Names that the compiler of Python 3.14 adds for annotations."""
+
 _DEFINITIONS = (
     ast.Import, ast.ImportFrom, ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef,
 )  # fmt: skip
@@ -106,10 +109,23 @@ def _bound(statement: ast.stmt) -> Iterator[str]:
 
 def _used(node: ast.AST) -> set[str]:
     """Return the names that a statement or an expression takes from outside of itself."""
-    text = textwrap.indent(ast.unparse(node), "    ")
+    copy = ast.parse(ast.unparse(node))
+    text = textwrap.indent(ast.unparse(_AsGenerators().visit(copy)), "    ")
     table = symtable.symtable(f"async def _():\n{text}", "cell", "exec").lookup("_").get_namespace()
     names = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_referenced()}
-    return names | set(_outer(table.get_children()))
+    return (names | set(_outer(table.get_children()))) - _IMPLICIT
+
+
+class _AsGenerators(ast.NodeTransformer):
+    """Gives each comprehension a scope; since Python 3.12, `symtable` merges it with its parent."""
+
+    def visit(self, node: ast.AST) -> ast.AST:
+        node = self.generic_visit(node)
+        if isinstance(node, ast.DictComp):
+            return ast.GeneratorExp(ast.Tuple([node.key, node.value], ast.Load()), node.generators)
+        if isinstance(node, (ast.ListComp, ast.SetComp)):
+            return ast.GeneratorExp(node.elt, node.generators)
+        return node
 
 
 def _outer(

@@ -35,7 +35,7 @@ def pack(value: Any, *, arrow: bool | None = None) -> Parts:
     buffers: list[pickle.PickleBuffer] = []
     file = io.BytesIO()
     _Pickler(file, buffers, knows_arrow() if arrow is None else arrow).dump(value)
-    return [file.getbuffer(), *[buffer.raw() for buffer in buffers]]
+    return [memoryview(file.getvalue()), *[buffer.raw() for buffer in buffers]]
 
 
 def pack_message(value: Any, *, arrow: bool | None = None) -> Parts:
