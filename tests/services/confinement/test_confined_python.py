@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import datetime
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager
+from pathlib import Path
 from types import SimpleNamespace
 
 import pandas as pd
@@ -203,6 +204,16 @@ async def test_a_service_keeps_a_thing_in_a_worker_until_it_closes_it() -> None:
         await place.call(len)
 
 
+@pytest.fixture
+def _many_open_files():
+    """The zygote's control socket then gets a high number."""
+    with ExitStack() as files:
+        for _ in range(100):
+            files.enter_context(Path(__file__).open("rb"))
+        yield
+
+
+@pytest.mark.usefixtures("_many_open_files")
 async def test_workers_share_nothing_that_their_zygote_has_prepared() -> None:
     code = """import os, random, tempfile
 os.kill(os.getpid(), 0)  # the filter knows the id of this worker
@@ -210,7 +221,7 @@ assert os.getcwd() == os.environ["HOME"] == os.environ["TMPDIR"] == tempfile.get
 def is_open(descriptor):
     try: return bool(os.fstat(descriptor))
     except OSError: return False
-return {"payload": [os.getcwd(), random.random(), sum(map(is_open, range(3, 128)))]}"""
+return {"payload": [os.getcwd(), random.random(), sum(map(is_open, range(3, 4096)))]}"""
     async with running(SANDBOX, python(code, "a"), python(code, "b")) as flow:
         results = await flow.send(1, to=("a", "b"))
     assert flow.caught == []

@@ -54,7 +54,7 @@ def serve(
         with suppress(ImportError):  # the code that needs it will say so
             importlib.import_module(name)
     lockdown = None if is_trusted else Lockdown(readable, writable)
-    template = _Template(lockdown)
+    template = _Template(lockdown, descriptor)
     if lockdown is not None:
         rehearse(lockdown, folder)
     # A collection in a worker would copy every page that has objects. One here would leave gaps
@@ -89,7 +89,8 @@ def serve(
 class _Template:
     """A worker that lacks only its sockets, its folder and its limits."""
 
-    def __init__(self, lockdown: Lockdown | None) -> None:
+    def __init__(self, lockdown: Lockdown | None, control: int) -> None:
+        self._control = control  # it has the number that it had in the parent, however high
         self._lockdown = lockdown
         # stand-ins, which keep two numbers free for the sockets of each worker
         self._places = sorted(end.detach() for end in socket.socketpair())
@@ -118,7 +119,7 @@ class _Template:
             os.dup2(sockets[1], high)
             os.closerange(3, low)
             os.closerange(low + 1, high)
-            os.closerange(high + 1, max(high, *sockets) + 64)
+            os.closerange(high + 1, max(high, self._control, *sockets) + 64)
             os.dup2(0, 2)  # the null device
             if numpy_random := sys.modules.get("numpy.random"):
                 numpy_random.seed()  # or all workers would draw the same numbers
