@@ -129,6 +129,15 @@ def call_deployment(server, name):
 def test_it_joins_a_server_and_runs_a_deployed_flow(small, server):
     server.deploy("sum", webhook(), ON_DEVICE)
     assert call_deployment(server, "sum") == [42, str(small)]
+
+    code = "import pandas\nreturn [[{'payload': each} for each in (1, 2, pandas.Series([3]), 4)]]"
+    sender = node("in", "inject", "python", once=True), node("python", "python", "out", code=code)
+    receiver = node("out", "debug", wires=[], vgd={"placement": ON_DEVICE})
+    server.deploy("mixed", [TAB, *sender, receiver])
+    wait_until(lambda: [it["value"] for it in server.messages("mixed")["messages"]] == [1, 2, 4])
+    wait_until(lambda: "cannot read a value" in str(server.status("mixed")["condition"]))
+    wait_until(lambda: "visualgriddev[tables]" in str(server.dead_letters("mixed")))
+
     server.deploy("table", [TAB, node("n", "dataframe")], ON_DEVICE)
     wait_until(lambda: "device lacks pandas. Install" in server.status("table")["reason"])
     assert size_mb(small) < LIMIT_MB
