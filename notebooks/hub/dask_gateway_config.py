@@ -1,6 +1,6 @@
 """Runs Dask Gateway as a service of the hub, so that each user can have a Dask cluster.
 
-    pip install "visualgriddev[gateway] @ $SOURCE" dask-gateway-server
+    pip install "visualgriddev[gateway] @ $SOURCE" "dask-gateway-server>=2026.3"
 
 Copy this file to the hub's folder, end `jupyterhub_config.py` with these lines, and restart:
 
@@ -11,6 +11,7 @@ Copy this file to the hub's folder, end `jupyterhub_config.py` with these lines,
 This configuration is for a trial on one machine: clusters run as the user who started the hub. In
 production, use another backend, such as Kubernetes or Slurm, and install VisualGridDev on its
 workers. The gateway gets its credentials from the hub and authenticates users through it.
+Before 2026.3, it admits every user of the hub, including viewers.
 """
 
 import sys

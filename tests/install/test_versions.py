@@ -124,7 +124,7 @@ def test_the_lowest_versions_work(extras, wheel, tmp_path):
     if not extras:
         run_main_job(programs, tmp_path)
     if "gateway" in extras:
-        install(programs, *frozen(programs), "dask-gateway-server==2025.4.0")
+        install(programs, *frozen(programs), "dask-gateway-server==2026.3.0")
     run_tests(programs, LOWEST[extras])
 
 

@@ -15,6 +15,7 @@ _NAMES = {
     "sklearn.metrics._scorer": "_PassthroughScorer _Scorer",
     "sklearn.model_selection._split": "KFold StratifiedKFold TimeSeriesSplit",
     "sklearn.neural_network._stochastic_optimizers": "AdamOptimizer SGDOptimizer",
+    "sklearn.utils._metadata_requests": "MetadataRequest MethodMetadataRequest",
 }
 
 DATA_TYPES = frozenset(

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from importlib import import_module
+from importlib.util import find_spec
 from typing import Any
 
 _AES = re.compile(r"(?:id-)?aes-?(128|192|256)(?:-(cbc|ecb|ctr|gcm|ofb|cfb8?))?\Z")
@@ -53,9 +55,10 @@ def _wrong_data(words: str, number: str) -> CipherError:
 
 
 def _modes() -> dict[str, Any]:
-    from cryptography.hazmat.decrepit.ciphers import modes as old
     from cryptography.hazmat.primitives.ciphers import modes
 
+    moved = "cryptography.hazmat.decrepit.ciphers.modes"  # only in recent versions
+    old = import_module(moved) if find_spec(moved) else modes
     found = {"cbc": modes.CBC, "ctr": modes.CTR, "gcm": modes.GCM, "ecb": modes.ECB}
     for name in ("CFB", "CFB8", "OFB"):
         found[name.lower()] = getattr(old, name, None) or getattr(modes, name)
