@@ -24,10 +24,11 @@ class DeadLetters(BaseRun):
         return list(self._inquire("calls.recent", most=limit))
 
     def dead_letters(self, *, limit: int = 1000) -> list[dict[str, Any]]:
-        """Return the most recent messages in the dead-letter queue, oldest first.
+        """Return the most recent messages whose calls to tools or agents failed, oldest first.
 
         Each has an ``id``, its ``node``, ``time``, ``error`` and ``code``, the ``call`` with its
-        attempts, and the beginning of its ``payload``.
+        attempts, and the beginning of its ``payload``. A deployment's other failed messages are in
+        ``healing.set_aside()``.
         """
         return list(self._inquire("calls.letters", most=limit))
 
