@@ -111,12 +111,13 @@ def server(start, tmp_path):
         "VGD_JOIN_PORT": str(port := free_port()), "VGD_JOIN_ADDRESS": f"127.0.0.1:{port}",
         "VGD_SCHEDULER_PORT": str(free_port()), "VGD_PACKAGE_INDEX": str(tmp_path / "index"),
     }  # fmt: skip
+    variables["VGD_HTTP_PORT"] = shared = str(free_port())  # as with the default on one machine
     tiny_wheel(tmp_path / "index", "meter-driver", "7")
     call(*VGD, "ca", "init", cwd=folder, **variables)
     with always_up(folder, os.environ | variables) as served, Client(served.api, TOKEN) as client:
         wait_until(client.workers, "the server's own worker")
         join = call(*VGD, "ca", "token", "device", cwd=folder, **variables)
-        start(*join.split(), "--label", "name=device")
+        start(f"VGD_HTTP_PORT={shared}", *join.split(), "--label", "name=device")
         wait_until(lambda: len(client.workers()) == 2, "the device")
         yield client
 

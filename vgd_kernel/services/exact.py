@@ -95,7 +95,8 @@ def _write_other(value: Any) -> Any:
     home = type(value).__module__.partition(".")[0]
     if isinstance(value, (datetime.datetime, datetime.date, datetime.time)):
         kind = "Timestamp" if home == "pandas" else type(value).__name__
-        zone = getattr(getattr(value, "tzinfo", None), "key", "")
+        tzinfo = getattr(value, "tzinfo", None)  # pandas 2 has those of pytz
+        zone = getattr(tzinfo, "key", "") or getattr(tzinfo, "zone", "") or ""
         return {MARK: kind, "text": value.isoformat(), "zone": zone}
     if type(value) is datetime.timedelta:
         return {MARK: "timedelta", "parts": [value.days, value.seconds, value.microseconds]}

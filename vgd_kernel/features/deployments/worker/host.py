@@ -124,6 +124,8 @@ class FlowHost:
             return
         orders = await asyncio.to_thread(self._home.orders)
         await self._import_types(entry for order in orders for entry in order.flow)
+        if orders and self.http is not None:
+            self.http.expect_server()
         # A flow that may have ended the last process must not keep a server from stopping it.
         crashed = self.activity.at_last_exit
         late = [o for o in orders if self._home.flow(o.name).is_behind or o.name in crashed]

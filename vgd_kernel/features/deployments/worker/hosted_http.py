@@ -106,6 +106,10 @@ class WorkerHttp:
         server = self._replicas.get(replica)
         return None if server is None or server.routes.empty else server.serve
 
+    def expect_server(self) -> None:
+        """Let resumed flows start as they did behind the gateway, even if the own port is taken."""
+        self.notice = self.notice or GatewayNotice()
+
     def follow(
         self, key: object, push: Callable[[dict[str, Any]], None], notice: Mapping[str, Any]
     ) -> None:
