@@ -173,6 +173,8 @@ class FlowHttpProtocol(HttpToolsProtocol):
             self.headers[:] = without_jupyter_cookies(self.headers)
         self._in_head, self._in_body = False, True
         super().on_headers_complete()
+        if self.cycle is not None and not self.parser.should_keep_alive():
+            self.cycle.keep_alive = False  # older versions of uvicorn decide this when they answer
 
     def on_message_complete(self) -> None:
         """Take note that all is there."""
