@@ -173,8 +173,6 @@ class FlowHttpProtocol(HttpToolsProtocol):
             self.headers[:] = without_jupyter_cookies(self.headers)
         self._in_head, self._in_body = False, True
         super().on_headers_complete()
-        if self.cycle is not None and not self.parser.should_keep_alive():
-            self.cycle.keep_alive = False  # older versions of uvicorn decide this when they answer
 
     def on_message_complete(self) -> None:
         """Take note that all is there."""
@@ -233,6 +231,8 @@ class FlowHttpProtocol(HttpToolsProtocol):
             super()._start_asgi_task(cycle, app)
             return
         route, request = found
+        if (b"connection", b"close") in cycle.scope["headers"]:
+            cycle.keep_alive = False  # older versions of uvicorn notice it only when they answer
         exchange = self._exchange = _Exchange(self, cycle)
         self._routes.waiting.add(exchange.answer)
         try:
