@@ -174,7 +174,7 @@ async def test_a_package_that_loops_for_ever_is_left_out_and_the_others_go_on(ma
     palette.add_handler("spins", "setImmediate(() => { for (;;); })")
     async with palette.run([{"id": "spins", "type": "spins"}, answers("good", "1")]) as flow:
         flow.run.send("spins", {"payload": 0})
-        await flow.until(lambda: "spins" in flow.statuses)
+        await flow.until(lambda: flow.statuses.get("spins"))
         assert "did not respond" in flow.statuses["spins"]
         assert payloads(await flow.ask("good"))[-1] == 1
 
