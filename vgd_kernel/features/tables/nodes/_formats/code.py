@@ -23,7 +23,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
 )
 from vgd_kernel.features.tables.nodes._formats.sources import without_secrets
 from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError
-from vgd_kernel.features.tables.nodes._helpers import notation
+from vgd_kernel.features.tables.nodes._helpers import notation, strings
 from vgd_kernel.features.tables.nodes._table import PandasCode, literal
 
 _LINE_LENGTH = 88
@@ -57,7 +57,7 @@ def pandas_code(location: str, options: Options, result: str) -> PandasCode:
             imports["from glob import glob"] = None
             paths = _listing(str(Path(location).expanduser()), parts)
         lines = _loop(parts, paths, result, options, imports)
-    code = PandasCode(lines, frame, [*imports, *definitions(lines, notation, script_reading)])
+    code = PandasCode(lines, frame, [*imports, *definitions(lines, notation, strings, script_reading)])
     if is_local:
         _try_out(code, result, frame)
     return code

@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.nodes._helpers.notation import (
     number_pattern,
     ungrouped,
 )
+from vgd_kernel.features.tables.nodes._helpers.strings import as_strings, text_is_object
 
 NOTHING = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
 """What programs and statisticians write for no value. Among texts it is a text: NA is Namibia."""
@@ -93,7 +94,7 @@ def table_body(
     require(found == header, f"The header is {found}; expected {header}")
     require(isinstance(rows.index, pd.RangeIndex), "The rows have more cells than expected")
     rows = rows.iloc[len(header) :].reindex(columns=range(max(len(names), rows.shape[1])))
-    is_filled = rows.notna() & rows.astype("str").apply(lambda cells: cells.str.strip()).ne("")
+    is_filled = rows.notna() & as_strings(rows).apply(lambda cells: cells.str.strip()).ne("")
     rows = rows[is_filled.any(axis=1)]
     found = [row_shape(row) for row in rows.tail(len(footer)).to_numpy()]
     require(found == list(footer), f"The footer is {found}; expected {footer}")
@@ -118,7 +119,7 @@ def require_total(figure: float, total: pd.Series) -> None:
 
 def present(cells: pd.Series) -> pd.Series:
     """Return trimmed texts, without those that mean "no value"."""
-    cells = cells.astype("str").str.strip()
+    cells = as_strings(cells).str.strip()
     return cells.mask(cells.str.lower().isin({"", *NOTHING, *EXCUSES}))
 
 
@@ -138,11 +139,11 @@ def has_only_values(cells: pd.Series) -> bool:
 def as_texts(cells: pd.Series, *, is_set: bool = False, is_exact: bool = False) -> pd.Series:
     """Return trimmed texts, without the apostrophe that guards a formula."""
     require(is_set or not has_only_values(cells), f"Column {cells.name!r} is no longer text")
-    cells = cells.astype("str")
-    if is_exact:
-        return cells
-    cells = cells.str.strip().str.replace(r"^'('*[=+\-@\t\r])", r"\1", regex=True)
-    return cells.mask(cells == "")
+    cells = as_strings(cells)
+    if not is_exact:
+        cells = cells.str.strip().str.replace(r"^'('*[=+\-@\t\r])", r"\1", regex=True)
+        cells = cells.mask(cells == "")
+    return cells.astype(object).where(cells.notna(), None) if text_is_object() else cells
 
 
 def as_numbers(
@@ -182,7 +183,7 @@ def plain_codes(cells: pd.Series) -> pd.Series:
 
 def local_times(cells: pd.Series, moments: pd.Series) -> pd.Series:
     """Return what the clock showed at moments in UTC, by the offsets that end their texts."""
-    ends = cells.astype("str").str.replace(r"^.*?([-+]\d\d)?:?(\d\d)?$", r"\1\2", regex=True)
+    ends = as_strings(cells).str.replace(r"^.*?([-+]\d\d)?:?(\d\d)?$", r"\1\2", regex=True)
     minutes = {
         end: int(end[:3]) * 60 + int(end[0] + (end[3:] or "0"))
         for end in ends.dropna().unique()
@@ -221,7 +222,7 @@ def read_durations(cells: pd.Series) -> pd.Series:
     """Return the durations of texts such as 7:30, 30:00:00 and 1 day, 6:00:00."""
     cells = cells.str.replace(r"^(-?\d+:\d\d)$", r"\1:00", regex=True)
     shape = r"-?(?:\d{1,5} days?,? \+?)?\d{1,6}:[0-5]\d:[0-5]\d(?:\.\d{1,6})?|P-?\d+DT[\d.HMS]+"
-    return pd.to_timedelta(cells.where(cells.str.fullmatch(shape)), errors="coerce").dt.as_unit(
+    return pd.to_timedelta(cells.where(cells.str.fullmatch(shape, na=False)), errors="coerce").dt.as_unit(
         "us"
     )
 

@@ -44,7 +44,7 @@ def duration_text(duration: datetime.timedelta) -> str:
 def cells_of(column: pd.Series) -> list[Any]:
     """Return Python's values, with None for an empty cell."""
     if str(column.dtype).lower() == "float32":  # else 0.1 becomes 0.10000000149011612
-        column = column.astype("str").astype("float64")
+        column = column.astype("float32").astype("str").astype("float64")
     return list(column.astype(object).where(column.notna(), None))
 
 

@@ -24,6 +24,7 @@ _MODULES = (
     "notation",
     "ordering",
     "strays",
+    "strings",
     "summaries",
     "times",
     "windows",

@@ -6,6 +6,8 @@ from typing import Any
 
 import pandas as pd
 
+from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
+
 UNIT = r"R\$|US\$|[€$£¥₹₽₺₩%]|CHF|EUR|USD|GBP|PLN|SEK|NOK|DKK|kr\.?|zł|Kč"
 SPACES = " \xa0\u202f\u2009"
 GROUPING = f"'’{SPACES}"
@@ -56,7 +58,7 @@ def plain_numbers(values: Any) -> Any:
     """Rewrite 1.234,50 €, (5.00) or 5% as plain numbers, by the column's decimal separator."""
     if values.dtype.kind not in "OU":
         return values
-    if isinstance(values.dtype, pd.StringDtype) and values.count() and not values.is_unique:
+    if is_strings(values) and values.count() and not values.is_unique:
         codes, distinct = values.factorize()
         cells = plain_numbers(pd.Series(distinct)).array.take(codes, allow_fill=True)
         return pd.Series(cells, index=values.index, name=values.name)

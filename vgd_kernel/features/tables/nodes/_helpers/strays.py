@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-import pandas as pd
-
 from vgd_kernel.features.tables.nodes._helpers.gaps import parse_numbers
 from vgd_kernel.features.tables.nodes._helpers.notation import matching_share, plain_numbers
+from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 
 
 def is_mostly_numbers(values: Any) -> bool:
     """Return whether most strings are numbers, and none would lose a digit as a number."""
-    if not isinstance(values.dtype, pd.StringDtype):
+    if not is_strings(values):
         return False
     if matching_share(values, r"\D{0,5}\d.*") <= 0.5:
         return False

@@ -11,6 +11,7 @@ import polars as pl
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
+from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._table import kind_of
 from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, LABEL, NotLowered
 
@@ -36,12 +37,17 @@ def polars_type(dtype: Any) -> pl.DataType | None:
     return _NAMED.get(dtype.name.lower())
 
 
+def column_type(column: pd.Series[Any]) -> pl.DataType | None:
+    """Return `polars_type` for a column; in pandas 2, only its values show that it is text."""
+    return pl.String() if is_strings(column) else polars_type(column.dtype)
+
+
 def is_text(column: pd.Series[Any]) -> bool:
     """Tell whether a column is of strings, or of unordered categories that are strings."""
     dtype = column.dtype
     if isinstance(dtype, pd.CategoricalDtype):
         return not dtype.ordered and kind_of(column) == "text"
-    return isinstance(dtype, pd.StringDtype)
+    return is_strings(column)
 
 
 def cells(probe: pd.DataFrame, name: str) -> pl.Expr:
@@ -97,7 +103,7 @@ def make_probe(
 def _values(column: pd.Series[Any]) -> pd.Series[Any]:
     dtype, numbers = column.dtype, np.arange(1, _ROWS + 1)
     values: Any
-    if isinstance(dtype, pd.StringDtype):
+    if is_strings(column):
         values = list(WORDS)
     elif dtype.kind in "iufb":
         values = {"f": numbers + 0.25, "b": numbers % 2 == 1}.get(dtype.kind, numbers)
@@ -180,6 +186,7 @@ def _converted(column: pl.Series, dtype: Any) -> pd.Series[Any]:
 __all__ = (
     "WORDS",
     "cells",
+    "column_type",
     "copy_of_arrow",
     "is_text",
     "make_probe",

@@ -17,9 +17,10 @@ import numpy as np
 import pandas as pd
 import polars as pl
 
+from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._interpreter import work_out
 from vgd_kernel.features.tables.nodes._table import kind_of
-from vgd_kernel.features.tables.plan.lowering.dtypes import polars_type, to_pandas, unsupported
+from vgd_kernel.features.tables.plan.lowering.dtypes import column_type, to_pandas, unsupported
 from vgd_kernel.features.tables.plan.lowering.floats import float_math
 from vgd_kernel.features.tables.plan.lowering.methods import COLUMN_WISE, IN_BATCHES, ROW_WISE
 from vgd_kernel.features.tables.plan.lowering.ordering import holds_words
@@ -127,7 +128,7 @@ class Translator:
             case ast.Call(ast.Name("expect_format" | "expect_negatable"), [column, *_]):
                 return self.term(column)
             case ast.Call(ast.Name("parse_numbers" | "parse_times" as name), [column, *rest]) if (
-                isinstance(self.value(column).dtype, pd.StringDtype) and value.count()
+                is_strings(self.value(column)) and value.count()
             ):
                 code = f"{name}({TABLE}['0'], {', '.join(map(ast.unparse, rest))})"
                 return self._parsed(code, self.term(column), value)
@@ -257,7 +258,7 @@ class Translator:
             return True
         value = self.value(node)
         if isinstance(value, pd.Series):
-            return polars_type(value.dtype) is not None or kind_of(value) == "number"
+            return column_type(value) is not None or kind_of(value) == "number"
         return pd.api.types.is_scalar(value)
 
     def _in_batches(self, node: ast.expr, value: Any) -> Term:

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 
 import pandas as pd
 
+from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.check_table import Check, CheckTable
@@ -77,7 +78,7 @@ def parsable(step: TableStep, probe: pd.DataFrame) -> pd.DataFrame:
     elif isinstance(step, DatesAndTexts) and step.action in ("read", "part", "period"):
         has_format = step.action == "read" and step.order == "format"
         names, text = [step.column], _MOMENT.strftime(step.format if has_format else "%Y-%m-%d")
-    texts = (name for name in names if isinstance(probe.dtypes.get(name), pd.StringDtype))
+    texts = (name for name in names if name in probe and is_strings(probe[name]))
     changed = {name: probe[name].where(probe[name].isna(), text) for name in texts}
     return probe.assign(**changed) if changed else probe
 

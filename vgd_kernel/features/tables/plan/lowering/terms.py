@@ -14,7 +14,7 @@ import numpy as np
 import pandas as pd
 import polars as pl
 
-from vgd_kernel.features.tables.plan.lowering.dtypes import polars_type
+from vgd_kernel.features.tables.plan.lowering.dtypes import column_type
 from vgd_kernel.features.tables.plan.lowering.floats import divide
 from vgd_kernel.features.tables.plan.lowering.query import NotLowered
 
@@ -44,8 +44,11 @@ class Term:
     @property
     def dtype(self) -> Any:
         """Its pandas dtype."""
+        return self._column().dtype
+
+    def _column(self) -> pd.Series[Any]:
         is_column = isinstance(self.value, pd.Series | np.ndarray)
-        return pd.Series(self.value if is_column else [self.value]).dtype
+        return pd.Series(self.value if is_column else [self.value])
 
     @property
     def type(self) -> pl.DataType:
@@ -54,7 +57,7 @@ class Term:
             first = self.value.dropna().iloc[0]
             if isinstance(first, Decimal) and first.is_finite():
                 return pl.Decimal(38, max(0, -int(first.as_tuple().exponent)))
-        if (found := polars_type(self.dtype)) is None:
+        if (found := column_type(self._column())) is None:
             raise NotLowered(f"Only pandas can calculate with values of type {self.dtype}.")
         return found
 
