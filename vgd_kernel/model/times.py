@@ -8,7 +8,7 @@ from __future__ import annotations
 import contextlib
 import re
 from collections.abc import Sequence
-from datetime import timedelta
+from datetime import timedelta, timezone, tzinfo
 from functools import partial
 from typing import Annotated, Any, overload
 
@@ -128,8 +128,15 @@ def exact_duration(seconds: float, units: Sequence[str]) -> tuple[float, str]:
     return seconds / UNITS_S[units[-1]], units[-1]
 
 
+def zone_name(zone: tzinfo) -> str:
+    """Return a name that pandas accepts; the fixed offsets of pytz, in pandas 2, have none."""
+    if str(zone).startswith("pytz.") and (offset := zone.utcoffset(None)) is not None:
+        zone = timezone(offset)
+    return str(zone)
+
+
 __all__ = (
     "UNITS_S", "Days", "Duration", "Hours", "OptionalDays", "OptionalSeconds", "Seconds",
     "WholeSeconds", "exact_duration", "format_duration", "parse_duration", "to_number",
-    "to_seconds",
+    "to_seconds", "zone_name",
 )  # fmt: skip

@@ -95,7 +95,9 @@ def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool)
     elif kinds == {datetime}:
         zones = {cell.tzinfo for cell in present}
         if len(zones) > 1 and None not in zones:
-            cells = [cell and cell.astimezone(UTC) for cell in cells]
+            cells, zones = [cell and cell.astimezone(UTC) for cell in cells], {UTC}
+        if len(zones) == 1:  # pandas 2 infers nanoseconds, which end in 2262
+            dtype = pd.DatetimeTZDtype("us", zone) if (zone := zones.pop()) else "datetime64[us]"
     return pd.Series(cells, dtype=dtype)
 
 

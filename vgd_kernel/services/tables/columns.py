@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from vgd_kernel.model.times import zone_name
+
 
 def column_apart(series: Any) -> list[Any]:
     """Return the name of a column's type and its values, as an array where NumPy has the type."""
@@ -17,7 +19,8 @@ def column_apart(series: Any) -> list[Any]:
 
     kind = series.dtype
     if isinstance(kind, pandas.DatetimeTZDtype):
-        return [str(kind), series.dt.tz_convert("UTC").dt.tz_localize(None).to_numpy()]
+        name = f"datetime64[{kind.unit}, {zone_name(kind.tz)}]"
+        return [name, series.dt.tz_convert("UTC").dt.tz_localize(None).to_numpy()]
     if isinstance(kind, pandas.CategoricalDtype):
         codes, categories = series.cat.codes.to_numpy(), column_apart(kind.categories.to_series())
         return ["category", codes, categories, kind.ordered]

@@ -150,7 +150,7 @@ def test_an_empty_cell_does_not_change_its_neighbors(value):
         formula("previous(v)", two)[::-1],
         cells(to_frame([{"v": value}, {"v": None}])["v"]),
         cells(to_frame([{"v": value}, {"w": 1}])["v"]),
-        cells(to_frame(pa.table({"v": pd.array([value, None])}).replace_schema_metadata())["v"]),
+        cells(to_frame(pa.table({"v": pa.array([value, None], np.array(value).dtype.name)}))["v"]),
     ):
         assert repr(column) == repr([value, None])
 

@@ -15,7 +15,7 @@ TABLE = pd.DataFrame({"word": [None, *WORDS[::-1]], "n": 1})
 def test_rows_are_sorted_by_letters_before_accents_and_case(dtype):
     for order, words in (("ascending", WORDS), ("descending", WORDS[::-1])):
         node = SortRows(by=[{"column": "word", "order": order}])
-        frame, _ = node.apply(TABLE.astype({"word": dtype}))
+        frame, _ = node.apply(TABLE.assign(word=pd.Series(TABLE["word"].tolist(), dtype=dtype)))
         assert (frame["word"].tolist()[:-1], list(frame)) == (words, ["word", "n"])
 
 

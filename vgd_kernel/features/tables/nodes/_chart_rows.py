@@ -256,7 +256,8 @@ def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
         arguments["histfunc"] = function
     else:
         if chart.summary:
-            groups = f"{source}.groupby({literal(_keys(chart))}, as_index=False, dropna=False)"
+            keys = literal(_keys(chart))
+            groups = f"{source}.groupby({keys}, as_index=False, dropna=False, observed=True)"
             source = f"{groups}[{literal(_measures(chart))}].{chart.summary}()"
             if chart.summary == "count":
                 source = f'{groups}.size().rename(columns={{"size": {literal(_counter(chart))}}})'

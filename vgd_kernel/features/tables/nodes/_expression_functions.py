@@ -259,7 +259,9 @@ def _concat(scope: Scope, arguments: Sequence[Value]) -> Value:
     if all(isinstance(part.constant, str) for part in parts):
         return constant("".join(part.constant for part in parts))
     codes = [
-        part.code if isinstance(part.constant, str) else f'{scope.series(part).within()}.fillna("")'
+        part.code
+        if isinstance(part.constant, str) and not part.constant.endswith("\0")  # NumPy drops it
+        else f'{scope.series(part).within()}.fillna("")'
         for part in parts
     ]
     return Value(" + ".join(codes), "text", Binding.SUM)
@@ -342,13 +344,13 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
        "round_decimal({0}, {1})"),
     _F("round_even(number, digits=0)", "Rounds ties to the even digit (banker's rounding).",
        "number", "round_decimal({0}, {1}, half_even=True)"),
-    _F("floor(number)", "Rounds down.", "number", "np.floor({0})"),
-    _F("ceil(number)", "Rounds up.", "number", "np.ceil({0})"),
+    _F("floor(number)", "Rounds down.", "number", "round_down({0})"),
+    _F("ceil(number)", "Rounds up.", "number", "round_up({0})"),
     _F("abs(number)", "The absolute value.", "number", "{0}.abs()"),
-    _F("sqrt(number)", "The square root.", "number", "np.sqrt({0})"),
+    _F("sqrt(number)", "The square root.", "number", "nan_as_empty(np.sqrt({0}))"),
     _F("exp(number)", "e to the power of the number.", "number", "np.exp({0})"),
-    _F("log(number)", "The natural logarithm.", "number", "np.log({0})"),
-    _F("log10(number)", "The base-10 logarithm.", "number", "np.log10({0})"),
+    _F("log(number)", "The natural logarithm.", "number", "nan_as_empty(np.log({0}))"),
+    _F("log10(number)", "The base-10 logarithm.", "number", "nan_as_empty(np.log10({0}))"),
     _F("min(value, …)", "The minimum of several values, or of a column.", "unknown",
        _extreme("min")),
     _F("max(value, …)", "The maximum of several values, or of a column.", "unknown",
@@ -359,9 +361,8 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("std(number)", "The column's standard deviation.", "number", "{0}.std()", True),
     _F("running_sum(number)", "The cumulative sum up to this row.", "number",
        "column_sum({0}, running=True)"),
-    _F("rank(number)", (
-"The rank; the largest value is 1."
-), "number", 'keep_integers({0}.rank(method="min", ascending=False))'),
+    _F("rank(number)", "The rank; the largest value is 1.", "number",
+       "keep_integers(column_rank({0}))"),
     _F("previous(value, count=1)", "The value from a previous row.", "unknown", _previous),
     _F("row_number()", "The row number, starting at 1.", "number",
        "pd.Series(1, index={table}.index).cumsum()"),

@@ -19,10 +19,10 @@ from vgd_kernel.model.errors import PlatformError
 _ATTRIBUTES = frozenset(
     """
     DataFrame NaT Series Timestamp Timedelta concat to_datetime to_numeric to_timedelta
-    ceil exp floor inf log log10 nan sqrt where
+    exp inf log log10 nan sqrt where
     abs agg any assign astype bfill columns count cumsum drop drop_duplicates
     dropna duplicated ffill fillna groupby head index interpolate isin isna mask max mean
-    median melt merge min nunique rank rename rename_axis replace reset_index
+    median melt merge min nunique rename rename_axis replace reset_index
     round sample set_axis first last shift size sort_values std sum tail take
     T set_index to_frame unstack
     str casefold contains endswith extract get len lower slice split startswith strip title upper

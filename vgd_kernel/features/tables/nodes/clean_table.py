@@ -21,6 +21,7 @@ from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.times import zone_name
 
 _CLEANINGS = {
     "fill": "Fill empty cells with a value",
@@ -256,5 +257,5 @@ def _cell(table: Table, name: str, text: str, field: str) -> Value:
     if is_decimal(table, name):
         return Value(f"to_decimal({literal(text.replace(',', '.'))})", kind)
     if (zone := getattr(frame[name].dtype, "tz", None)) is not None and not value.has_zone:
-        return Value(f"{value.code}.tz_localize({literal(str(zone))})", kind)
+        return Value(f"{value.code}.tz_localize({literal(zone_name(zone))})", kind)
     return value

@@ -34,6 +34,7 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.times import zone_name
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -268,7 +269,8 @@ def appended(*tables: Table) -> str:
     for which, table, frame in filled:
         for name in frame.columns[frame.count() > 0]:
             zone = getattr(frame[name].dtype, "tz", None)
-            if zone and zones.setdefault(name, str(zone)) != str(zone):
+            zone = zone and zone_name(zone)
+            if zone and zones.setdefault(name, zone) != zone:
                 tables[0].warn(
                     f'Column "{name}" of {which} was converted from {zone} to {zones[name]}, so '
                     'its times may fall on other days. Choose a zone with "dates and text".'

@@ -41,6 +41,7 @@ from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model.deferred import Deferred
 from vgd_kernel.model.errors import ExpressionError, FlowError
+from vgd_kernel.model.message import clone_value
 
 View = Callable[[pl.LazyFrame], pl.LazyFrame]
 
@@ -356,7 +357,8 @@ class SourceTable(LazyTable):
 
     def _by_reference(self, work: Work) -> pd.DataFrame:
         if self._loaded is not None:
-            return self._loaded.copy(deep=False)
+            loaded: pd.DataFrame = clone_value(self._loaded, {})
+            return loaded
         have_changed = self._files_have_changed()
         self._need_memory(work)
         if not have_changed:

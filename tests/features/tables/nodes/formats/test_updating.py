@@ -23,7 +23,8 @@ from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model.errors import FlowError
 
-ROWS = pd.DataFrame({"shop": ["=A", "<ö>"], "day": pd.Timestamp("2024-01-31"), "n": [1.5, 2]})
+DAY = pd.Timestamp("2024-01-31").as_unit("us")
+ROWS = pd.DataFrame({"shop": ["=A", "<ö>"], "day": DAY, "n": [1.5, 2]})
 
 
 @pytest.fixture(autouse=True)

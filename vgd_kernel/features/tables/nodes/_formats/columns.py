@@ -45,6 +45,7 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     row_numbers,
 )
 from vgd_kernel.model.errors import BadRows
+from vgd_kernel.model.times import zone_name
 
 TRUE = ("true", "wahr", "vrai", "verdadero", "vero", "waar")
 FALSE = ("false", "falsch", "faux", "falso", "onwaar")
@@ -403,6 +404,8 @@ def to_series(values: Any) -> pd.Series[Any]:
     series: pd.Series[Any] = values.to_pandas(
         types_mapper=with_gaps.get if values.null_count else None
     )
+    if (zone := getattr(series.dtype, "tz", None)) and zone_name(zone) != str(zone):
+        return series.dt.tz_convert(zone_name(zone))
     return series
 
 

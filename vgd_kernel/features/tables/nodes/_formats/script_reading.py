@@ -222,9 +222,8 @@ def read_durations(cells: pd.Series) -> pd.Series:
     """Return the durations of texts such as 7:30, 30:00:00 and 1 day, 6:00:00."""
     cells = cells.str.replace(r"^(-?\d+:\d\d)$", r"\1:00", regex=True)
     shape = r"-?(?:\d{1,5} days?,? \+?)?\d{1,6}:[0-5]\d:[0-5]\d(?:\.\d{1,6})?|P-?\d+DT[\d.HMS]+"
-    return pd.to_timedelta(cells.where(cells.str.fullmatch(shape, na=False)), errors="coerce").dt.as_unit(
-        "us"
-    )
+    cells = cells.where(cells.str.fullmatch(shape, na=False))
+    return pd.to_timedelta(cells, errors="coerce").dt.as_unit("us")
 
 
 def as_durations(cells: pd.Series, *, is_set: bool = False) -> pd.Series:

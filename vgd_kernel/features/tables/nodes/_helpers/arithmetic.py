@@ -150,6 +150,16 @@ def round_decimal(values: Any, digits: int = 0, half_even: bool = False) -> Any:
     return pd.Series(result, index=values.index, dtype="float64" if is_short else values.dtype)
 
 
+def round_down(values: Any) -> Any:
+    """Return the floor; before version 2.1, NumPy turns integers into floats."""
+    return values if values.dtype.kind in "iu" else np.floor(values)
+
+
+def round_up(values: Any) -> Any:
+    """Return the ceiling; integers keep their type."""
+    return values if values.dtype.kind in "iu" else np.ceil(values)
+
+
 def clean_sum(totals: Any, magnitudes: Any) -> Any:
     """Round sums to 15 digits where that only removes binary noise: 26.099999999999998 is 26.1."""
     total, magnitude = as_floats(totals), as_floats(magnitudes)
@@ -175,5 +185,7 @@ __all__ = (
     "integer_divisor",
     "integer_math",
     "round_decimal",
+    "round_down",
+    "round_up",
     "to_decimal",
 )

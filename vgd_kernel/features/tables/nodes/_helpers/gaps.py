@@ -122,6 +122,14 @@ def drop_fractions(values: Any) -> Any:
     return values.astype("Int64") if is_whole else values
 
 
+def nan_as_empty(values: Any) -> Any:
+    """Turn NaN into an empty cell; the nullable types of pandas 2 treat it as a value."""
+    if isinstance(values.dtype, np.dtype) or values.dtype.kind != "f":
+        return values
+    is_nan = values.ne(values)
+    return values.mask(is_nan) if is_nan.any() else values
+
+
 def keep_integers(values: Any) -> Any:
     """Return counts or date parts as integers, which pandas makes floats beside an empty cell."""
     return values.astype("Int64") if values.dtype.kind == "f" else values
@@ -135,6 +143,7 @@ __all__ = (
     "keep_integers",
     "make_table",
     "melt_columns",
+    "nan_as_empty",
     "parse_csv",
     "parse_numbers",
     "restore_types",

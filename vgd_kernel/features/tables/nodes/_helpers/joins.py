@@ -141,6 +141,8 @@ def join_rows(left: Any, right: Any, on: list[str], how: str, ignore: Any = ()) 
         return left[has_match(ours, theirs) == (how == "semi")]
     theirs["right"] = theirs.index
     pairs = ours.assign(left=ours.index).merge(theirs.dropna(), on=list(ours.columns), how=how)
+    if how == "inner" and not pairs["left"].is_monotonic_increasing:  # pandas 2 may reorder rows
+        pairs = pairs.sort_values(["left", "right"])
     if how in ("right", "outer"):
         keyless = theirs.loc[theirs.isna().any(axis=1), ["right"]]
         pairs = pd.concat([pairs[["left", "right"]], keyless], ignore_index=True)

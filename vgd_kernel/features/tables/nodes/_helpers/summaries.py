@@ -39,7 +39,8 @@ def add_up(values: Any, groups: Any, running: bool = False) -> Any:
     with decimal.localcontext(prec=100):
         exact = as_decimals(values).fillna(decimal.Decimal(0))
         if running:
-            return exact.groupby(groups, observed=True).transform(np.cumsum).mask(values.isna())
+            sums = exact.groupby(groups, observed=True).transform(pd.Series.cumsum)
+            return sums.mask(values.isna())
         return as_decimals(add(exact))
 
 
@@ -65,6 +66,14 @@ def column_mean(values: Any) -> Any:
 def column_median(values: Any) -> Any:
     """Return the median of a column without binary noise."""
     return float_math(values.median(), "*", 1)
+
+
+def column_rank(values: Any) -> Any:
+    """Return ranks that start at the largest value; an empty cell has none."""
+    ranks = values.rank(method="min", ascending=False)
+    if ranks.count() > values.count():  # pandas 2 ranks the empty cells of nullable types
+        ranks = ranks.mask(values.isna()).rank(method="min")
+    return ranks
 
 
 def correlate_groups(first: Any, second: Any, groups: Any) -> Any:
@@ -108,6 +117,7 @@ __all__ = (
     "add_up",
     "column_mean",
     "column_median",
+    "column_rank",
     "column_sum",
     "correlate_groups",
     "summarize_groups",

@@ -14,6 +14,7 @@ from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._table import kind_of
 from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, LABEL, NotLowered
+from vgd_kernel.model.times import zone_name
 
 WORDS = ("ab", "cd", "ef", "gh")
 _ROWS = len(WORDS)
@@ -31,7 +32,7 @@ def polars_type(dtype: Any) -> pl.DataType | None:
     if dtype.kind in "Mm" and not isinstance(dtype, pd.ArrowDtype):
         unit: Any = getattr(dtype, "unit", None) or np.datetime_data(dtype)[0]
         unit, zone = "ms" if unit == "s" else unit, getattr(dtype, "tz", None)
-        if zone is not None and str(zone).startswith(("UTC+", "UTC-")):
+        if zone is not None and zone_name(zone).startswith(("UTC+", "UTC-")):
             return None
         return pl.Duration(unit) if dtype.kind == "m" else pl.Datetime(unit, zone and str(zone))
     return _NAMED.get(dtype.name.lower())

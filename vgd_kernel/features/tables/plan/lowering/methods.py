@@ -28,9 +28,16 @@ _EMPTY = Term(None)
 _PERIODS = {"h": "1h", "D": "1d", "W": "1w", "M": "1mo", "Q": "1q", "Y": "1y"}
 
 
-def lowercase(text: pl.Expr) -> pl.Expr:
-    """Return text in lowercase as pandas does, which looks at one letter at a time."""
-    return text.str.replace_many(["Σ", "İ"], ["σ", "i"]).str.to_lowercase()
+def lowercase(text: pl.Expr, dtype: object) -> pl.Expr:
+    """Return text in lowercase as pandas does; Arrow looks at one letter at a time."""
+    if _is_arrow(dtype):
+        text = text.str.replace_many(["Σ", "İ"], ["σ", "i"])
+    return text.str.to_lowercase()
+
+
+def _is_arrow(dtype: object) -> bool:
+    """Tell whether Arrow runs the string methods of a dtype; in pandas 2, Python usually does."""
+    return getattr(dtype, "storage", "python") != "python"
 
 
 def _astype(column: Term, dtype: Term) -> pl.Expr | None:
@@ -66,7 +73,7 @@ def _slice(text: Term, start: Term, stop: Term = _EMPTY) -> pl.Expr | None:
 
 
 def _contains(text: Term, part: Term, *, case: Term, regex: Term, na: Term) -> pl.Expr | None:
-    if regex.value or case.value:
+    if regex.value or case.value or not _is_arrow(text.dtype):
         return None
     return text.raw.str.contains(f"(?i){pl.escape_regex(part.value)}").fill_null(na.raw)
 
@@ -128,18 +135,19 @@ ROW_WISE: dict[str, Method] = {
     "where": _where,
     "mask": lambda x, condition, other=_EMPTY: _where(other, condition, x),
     "np.where": lambda condition, then, other: _where(then, condition, other),
-    "np.floor": lambda x: x.raw.floor(),
-    "np.ceil": lambda x: x.raw.ceil(),
+    "round_down": lambda x: x.raw.floor(),
+    "round_up": lambda x: x.raw.ceil(),
     "np.sqrt": lambda x: _floats(x).sqrt(),
     "pd.to_datetime": _from_objects("date", lambda dates: dates),
     "parse_times": _from_objects("date", lambda dates: dates),
     "keep_integers": lambda x: x.exact,
+    "nan_as_empty": lambda x: x.raw,
     "allow_gaps": lambda x: x.exact,
     "as_decimals": lambda x: x.raw if x.type.is_decimal() else None,
     "round_decimal": _round,
     "compare_exactly": _compare_exactly,
     "parse_numbers": _from_objects("number", lambda decimals: decimals.cast(pl.String)),
-    "str.lower": lambda x: lowercase(x.raw),
+    "str.lower": lambda x: lowercase(x.raw, x.dtype),
     "str.strip": lambda x: x.raw.str.strip_chars(_SPACES),
     "str.len": lambda x: x.raw.str.len_chars(),
     "str.slice": _slice,
@@ -171,7 +179,7 @@ COLUMN_WISE: dict[str, Method] = {
     "max": lambda x: x.exact.max(),
     "cumsum": lambda x: _column_sum(x, Term(True)),
     "shift": lambda x, count: x.exact.shift(count.value),
-    "rank": lambda x, method, ascending: x.exact.rank(method.value, descending=not ascending.value),
+    "column_rank": lambda x: x.exact.rank("min", descending=True),
     "ffill": lambda x: x.exact.forward_fill(),
     "bfill": lambda x: x.exact.backward_fill(),
 }

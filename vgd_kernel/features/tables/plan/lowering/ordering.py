@@ -77,8 +77,9 @@ def with_text_ranks(
 
 
 def _folded(text: pl.Expr, *, ignores_case: bool) -> list[pl.Expr]:
-    letters = lowercase(text.str.normalize("NFKD")).str.replace_all(ACCENTS, "")
-    spelling = lowercase(text) if ignores_case else text
+    dtype = pd.StringDtype()
+    letters = lowercase(text.str.normalize("NFKD"), dtype).str.replace_all(ACCENTS, "")
+    spelling = lowercase(text, dtype) if ignores_case else text
     return [letters.str.replace_many(SPELLED).alias("letters"), spelling.alias("spelling")]
 
 
