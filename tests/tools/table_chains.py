@@ -272,6 +272,9 @@ def assert_as_reference(
     for step, others in links:
         table, own = step.apply(table, *others)
         warnings += [own] if own else []
+    if pd.__version__.startswith("2."):  # an object column without values is not known to be text
+        texts = result.frame.select_dtypes("string")
+        table = table.astype({name: "string" for name in texts if not table[name].count()})
     pd.testing.assert_frame_equal(
         _with_none(result.frame), _with_none(table), rtol=1e-13, atol=1e-13
     )

@@ -155,6 +155,25 @@ def test_an_empty_cell_does_not_change_its_neighbors(value):
         assert repr(column) == repr([value, None])
 
 
+@pytest.mark.parametrize(
+    ("expression", "expected"),
+    [
+        ("rank(v)", [1, None, 2]),
+        ("floor(v)", [ID, None, -1]),
+        ("ceil(v)", [ID, None, -1]),
+        ("is_empty(sqrt(v))", [False, True, True]),
+        ("is_empty(log(v))", [False, True, True]),
+    ],
+)
+def test_functions_of_nullable_integers(expression, expected):
+    assert formula(expression, {"v": [ID, None, -1]}) == expected
+
+
+def test_integer_objects_keep_their_digits_when_filled_down():
+    table = pd.DataFrame({"v": [None, ID, None]}, dtype=object)
+    assert result("clean table", table, rules=[{"action": "down"}])["v"] == [None, ID, ID]
+
+
 MIXED = pd.DataFrame(
     {
         "id": [ID, 2],

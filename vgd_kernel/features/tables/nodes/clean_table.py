@@ -112,9 +112,10 @@ class Cleaning(Item):
     def _column(self, table: Table, name: str, field: str) -> str:
         match self.action:
             case "down" | "up":
-                return (
-                    f"{_with_gaps(table, name)}.{'ffill' if self.action == 'down' else 'bfill'}()"
-                )
+                code = _with_gaps(table, name)
+                if _fills_as_floats(table, name):
+                    code = f"parse_numbers({code})"
+                return f"{code}.{'ffill' if self.action == 'down' else 'bfill'}()"
             case "mean" | "median" | "interpolate":
                 code = _with_fractions(table, name, numbers(table, name, f"{field}.columns"))
                 if self.action == "interpolate":
@@ -220,6 +221,16 @@ def _with_gaps(table: Table, name: str) -> str:
     if table.frame is not None and table.kind(name) == "text":
         return f'{code}.mask({code}.isin([""]))'
     return code
+
+
+def _fills_as_floats(table: Table, name: str) -> bool:
+    """Tell whether a column has integer objects, which pandas 2 may fill as floats."""
+    import pandas as pd
+
+    if table.frame is None or not pd.__version__.startswith("2."):
+        return False
+    column = table.frame[name]
+    return column.dtype == object and column.dropna().infer_objects().dtype.kind in "iu"
 
 
 def _with_fractions(table: Table, name: str, code: str) -> str:

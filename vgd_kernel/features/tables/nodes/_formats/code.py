@@ -57,7 +57,9 @@ def pandas_code(location: str, options: Options, result: str) -> PandasCode:
             imports["from glob import glob"] = None
             paths = _listing(str(Path(location).expanduser()), parts)
         lines = _loop(parts, paths, result, options, imports)
-    code = PandasCode(lines, frame, [*imports, *definitions(lines, notation, strings, script_reading)])
+    code = PandasCode(
+        lines, frame, [*imports, *definitions(lines, notation, strings, script_reading)]
+    )
     if is_local:
         _try_out(code, result, frame)
     return code

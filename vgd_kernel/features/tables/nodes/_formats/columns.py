@@ -405,7 +405,7 @@ def to_series(values: Any) -> pd.Series[Any]:
         types_mapper=with_gaps.get if values.null_count else None
     )
     if (zone := getattr(series.dtype, "tz", None)) and zone_name(zone) != str(zone):
-        return series.dt.tz_convert(zone_name(zone))
+        series = series.dt.tz_convert(zone_name(zone))
     return series
 
 
