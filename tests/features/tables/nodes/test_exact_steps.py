@@ -166,7 +166,8 @@ def test_an_empty_cell_does_not_change_its_neighbors(value):
     ],
 )
 def test_functions_of_nullable_integers(expression, expected):
-    assert formula(expression, {"v": [ID, None, -1]}) == expected
+    with np.errstate(invalid="ignore"):
+        assert formula(expression, {"v": [ID, None, -1]}) == expected
 
 
 def test_integer_objects_keep_their_digits_when_filled_down():
