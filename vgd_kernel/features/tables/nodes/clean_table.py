@@ -21,6 +21,7 @@ from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.times import zone_name
 
 _CLEANINGS = {
     "fill": "Fill empty cells with a value",
@@ -111,9 +112,10 @@ class Cleaning(Item):
     def _column(self, table: Table, name: str, field: str) -> str:
         match self.action:
             case "down" | "up":
-                return (
-                    f"{_with_gaps(table, name)}.{'ffill' if self.action == 'down' else 'bfill'}()"
-                )
+                code = _with_gaps(table, name)
+                if _fills_as_floats(table, name):
+                    code = f"parse_numbers({code})"
+                return f"{code}.{'ffill' if self.action == 'down' else 'bfill'}()"
             case "mean" | "median" | "interpolate":
                 code = _with_fractions(table, name, numbers(table, name, f"{field}.columns"))
                 if self.action == "interpolate":
@@ -221,6 +223,16 @@ def _with_gaps(table: Table, name: str) -> str:
     return code
 
 
+def _fills_as_floats(table: Table, name: str) -> bool:
+    """Tell whether a column has integer objects, which pandas 2 may fill as floats."""
+    import pandas as pd
+
+    if table.frame is None or not pd.__version__.startswith("2."):
+        return False
+    column = table.frame[name]
+    return column.dtype == object and column.dropna().infer_objects().dtype.kind in "iu"
+
+
 def _with_fractions(table: Table, name: str, code: str) -> str:
     """Return the code of numbers in a type that takes fractions."""
     if table.frame is None:
@@ -256,5 +268,5 @@ def _cell(table: Table, name: str, text: str, field: str) -> Value:
     if is_decimal(table, name):
         return Value(f"to_decimal({literal(text.replace(',', '.'))})", kind)
     if (zone := getattr(frame[name].dtype, "tz", None)) is not None and not value.has_zone:
-        return Value(f"{value.code}.tz_localize({literal(str(zone))})", kind)
+        return Value(f"{value.code}.tz_localize({literal(zone_name(zone))})", kind)
     return value
