@@ -36,8 +36,8 @@ KERNEL_TESTS = """
 
 LOWEST = {
     "": KERNEL_TESTS,
-    "arrow dashboard mesh nodejs notify ocr serving sql tables telemetry": """
-        features/tables/nodes features/sql features/serving services/heavy/test_pickling.py
+    "ai arrow dashboard mesh nodejs notify ocr serving sql tables telemetry": """
+        features/tables features/sql features/serving services/heavy/test_pickling.py
         services/wires/test_parcels.py services/network/test_http_protocol.py
         services/test_lossless.py
         features/deployments/test_dashboard.py features/monitoring/test_tracing.py

@@ -114,7 +114,7 @@ TEXTS: dict[str, bytes] = {
     "sums alone": text(below=",,,4004965.5,47984,\n").encode(),
     "notes": text(below="Total,,,4004965.5,,\n\nSource: our books\n").encode(),
     "empty rows": text().replace("plain\n", "plain\n\n,,,,,\n").encode(),
-    "separator at the end": text(";", end=";\n").encode(),
+    "separator at the end": text(";", end="\r\n").replace("\r\n", ";\n").encode(),
     "header again": (text() + text())[: len(text()) + len(",".join(NAMES)) + 1].encode(),
     "gzip": gzip.compress(text().encode()),
 }
