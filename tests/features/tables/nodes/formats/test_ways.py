@@ -246,3 +246,10 @@ def test_a_folder_a_pattern_and_an_archive_are_one_table(tmp_path: Path) -> None
     same(tmp_path / "t.zip", "zip of two")
     named = read_table(str(folder), replace(Options(), file_column="file")).frame
     assert named["file"].tolist() == ["1.csv"] * 10 + ["2.csv"] * 10
+
+
+@pytest.mark.parametrize("cell", ["1", "1.5", "2024-01-31", "2024-01-31T10:00+01:00", "true", "x"])
+def test_the_cells_of_a_table_can_be_changed(cell: str) -> None:
+    frame = read_table(f"a,b\n{cell},1\n{cell},2\n".encode(), Options()).frame
+    frame.loc[0, "a"], frame.loc[0, "b"] = frame.loc[1, "a"], 2
+    assert frame.duplicated().tolist() == [False, True]

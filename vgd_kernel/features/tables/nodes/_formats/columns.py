@@ -406,7 +406,7 @@ def to_series(values: Any) -> pd.Series[Any]:
     )
     if (zone := getattr(series.dtype, "tz", None)) and zone_name(zone) != str(zone):
         series = series.dt.tz_convert(zone_name(zone))
-    return series
+    return series.copy() if series.dtype.kind in "iufmM" else series  # Arrow's memory is read-only
 
 
 __all__ = (
