@@ -19,7 +19,11 @@ MECHANISMS = [
     ("system.files.sync_folder", r"\bos\.fsync\(", ("audit/log.py",)),  # it appends
     ("system.files.lock_file", r"\b((fcntl|posix)\.(flock|lockf)|msvcrt\.locking)\b", ()),
     ("system.sqlite.connect", r"^[^\"\n]*\bsqlite3\.connect\((?!\":memory:)", ()),
-    ("system.encodings", r"(from|import) (charset_normalizer|chardet)\b", ()),
+    (
+        "system.encodings",
+        r"(from|import) (charset_normalizer|chardet)\b|BOM_UTF16|\"utf-16\" if",
+        (),
+    ),
     (
         "model.times",
         r'"(h|hr|hours?)": 3_?600\b|\(3_?600, "h|\("h(ours?)?", 3_?600',
@@ -42,7 +46,7 @@ MECHANISMS = [
     # os.networkInterfaces() of JavaScript describes an interface; it guards nothing
     ("system.http.is_loopback", r"\.is_loopback\b|== \"localhost\"$", ("/hosts.py", "/system.py")),
     ("system.http.is_own_origin", r"urlsplit\(.*\borigin\b.*\)\.(netloc|hostname)", ()),
-    ("system.http.limited", r"in \w+\.a?iter_(bytes|raw)\(", ()),
+    ("system.http.limited", r"in \w+\.a?iter_(bytes|raw)\(|\.iter_any\(\):\n +\w+ \+=", ()),
     (
         "system.retry.backoff_s",
         r"(pause|delay|timeout|retry)_s\b.* = .*\b2 \* [\w.]*_s\)$"

@@ -12,6 +12,7 @@ from vgd_kernel.features.serving.errors import DataError, brief
 from vgd_kernel.features.serving.model import Prediction
 from vgd_kernel.features.serving.rows import plain
 from vgd_kernel.model.errors import RequestError
+from vgd_kernel.system.http import read_limited
 
 ANSWER_LIMIT_S = 60.0
 MOST_ANSWER_BYTES = 256 * 2**20
@@ -67,12 +68,9 @@ class RemoteModel:
             async with self._session.post(
                 self._url, data=body, headers=self._headers, allow_redirects=False
             ) as response:
-                answer = bytearray()
-                async for chunk in response.content.iter_any():
-                    answer += chunk
-                    if len(answer) > MOST_ANSWER_BYTES:
-                        raise RequestError(f"The response from {self._url} is larger than 256 MiB.")
-                return response.status, bytes(answer)
+                too_large = RequestError(f"The response from {self._url} is larger than 256 MiB.")
+                chunks = response.content.iter_any()
+                return response.status, await read_limited(chunks, MOST_ANSWER_BYTES, too_large)
         except TimeoutError:
             raise RequestError(
                 f"{self._url} did not respond within {ANSWER_LIMIT_S:g} s.", code="ETIMEDOUT"

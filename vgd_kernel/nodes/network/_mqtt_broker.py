@@ -126,7 +126,7 @@ class Broker:
 
     @property
     def is_local(self) -> bool:
-        """The broker is on this machine, by its name."""
+        """The broker is on this machine, by the two names that Node-RED checks for ``_topic``."""
         return self._values.get("broker") in ("localhost", "127.0.0.1")
 
     @property

@@ -22,6 +22,7 @@ from vgd_kernel.model.network import HttpAnswer, HttpCall, MessageSocket, Socket
 from vgd_kernel.model.tls import as_usual
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.network.requests import read_headers
+from vgd_kernel.system.http import read_limited
 
 if TYPE_CHECKING:
     import aiohttp
@@ -283,12 +284,8 @@ def _url(text: str) -> yarl.URL:
 async def _read(response: aiohttp.ClientResponse, most_bytes: int) -> bytes:
     if not most_bytes:
         return await response.read()
-    body = bytearray()
-    async for chunk in response.content.iter_any():
-        body += chunk
-        if len(body) > most_bytes:
-            raise RequestError(f"the body exceeds {most_bytes} bytes", code="ETOOLARGE")
-    return bytes(body)
+    too_large = RequestError(f"the body exceeds {most_bytes} bytes", code="ETOOLARGE")
+    return await read_limited(response.content.iter_any(), most_bytes, too_large)
 
 
 def _redirect(step: aiohttp.ClientResponse) -> dict[str, Any]:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import codecs
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.encodings import marked_encoding
 
 MOST_BYTES = 1 << 20
 """Of one secret; Kubernetes has the same limit."""
@@ -30,9 +30,8 @@ def read_secret(path: Path) -> str:
         raise PlatformError(
             f"{path} is larger than 1 MiB, which is too large for a secret. Correct the path."
         )
-    is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:
-        text = data.decode("utf-16" if is_wide else "utf-8-sig")
+        text = data.decode(marked_encoding(data) or "utf-8")
     except UnicodeDecodeError:
         raise PlatformError(f"{path} is not UTF-8 text. Save it as UTF-8.") from None
     if not (secret := text.removesuffix("\n").removesuffix("\r")):

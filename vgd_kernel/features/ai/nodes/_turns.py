@@ -12,6 +12,7 @@ from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.table_values import own_list
+from vgd_kernel.system.encodings import marked_encoding
 
 MOST_CHARACTERS = 4_000_000
 """Of one question: about a million tokens, the largest context that models have."""
@@ -36,7 +37,7 @@ def as_text(value: Any) -> str:
     if isinstance(value, _BYTES):
         data = bytes(value)
         try:
-            return data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig")
+            return data.decode(marked_encoding(data) or "utf-8")
         except UnicodeDecodeError:
             raise FlowError(
                 f"Got {len(data):,} bytes that are neither UTF-8 text nor a PNG, JPEG, GIF or "

@@ -11,7 +11,7 @@ from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_type
 
-_LOOPBACK = ("", "localhost", "127.0.0.1", "::1")
+_LOOPBACK = ("", "localhost", "127.0.0.1", "::1")  # not `is_loopback`: 127.0.0.2 is another broker
 
 
 @dataclass(frozen=True, slots=True)

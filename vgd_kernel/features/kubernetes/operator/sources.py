@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import codecs
 import math
 import time
 
@@ -11,6 +10,7 @@ from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
 from vgd_kernel.features.kubernetes.operator.manifests import PART_OF
 from vgd_kernel.features.kubernetes.operator.objects import Objects
 from vgd_kernel.features.kubernetes.operator.spec import FlowFrom, KeyRef, ResourceError
+from vgd_kernel.system.encodings import marked_encoding
 from vgd_kernel.system.retry import backoff_s
 
 RETRY_S = 10.0
@@ -94,9 +94,8 @@ class Sources:
 
 
 def _decoded(data: bytes) -> str:
-    is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))  # PowerShell writes so
     try:
-        return data.decode("utf-16" if is_wide else "utf-8-sig")
+        return data.decode(marked_encoding(data) or "utf-8")  # PowerShell writes UTF-16
     except UnicodeDecodeError as error:
         raise ResourceError(
             "InvalidFlow",
