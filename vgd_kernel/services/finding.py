@@ -7,11 +7,10 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any
 from urllib.parse import quote, urlsplit, urlunsplit
 
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.system.files import write_private
+from vgd_kernel.system.files import read_json_object, write_private
 from vgd_kernel.system.process import pid_exists
 
 WHOLE_HUB = "hub/"
@@ -111,7 +110,7 @@ def local_servers() -> Iterator[LocalServer]:
     except ImportError:
         return
     for file in sorted(Path(jupyter_runtime_dir()).glob("jpserver-*.json")):
-        info = _read(file)
+        info = read_json_object(file)  # empty if the server has just ended, or is writing it
         pid = _number(str(info.get("pid", "")))
         if info.get("url") and pid and pid_exists(pid):
             place = ServerPlace(_with_slash(str(info["url"])), str(info.get("token", "")))
@@ -146,7 +145,7 @@ def note_holder(folder: Path, place: ServerPlace | None) -> None:
 
 def place_of_holder(folder: Path) -> ServerPlace | None:
     """Return the server that runs the deployments and jobs of a state folder, if it says so."""
-    info = _read(folder / _HOLDER)
+    info = read_json_object(folder / _HOLDER)
     return ServerPlace(str(info["url"]), str(info["token"])) if "url" in info else None
 
 
@@ -154,14 +153,6 @@ _HOLDER = "server.json"
 
 PRIVATE = "vgd_private"
 """Key in what a server says of itself; it ends with the process that started it for itself."""
-
-
-def _read(file: Path) -> dict[str, Any]:
-    try:
-        info = json.loads(file.read_text(encoding="utf-8"))
-    except (OSError, ValueError):
-        return {}  # the server has just ended, or is just writing it
-    return info if isinstance(info, dict) else {}
 
 
 def _reachable(netloc: str) -> str:

@@ -6,6 +6,8 @@ import json
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.system.files import read_json_object
+
 RECORD = "run.json"
 """What ran, with which parameters, and what came of it."""
 
@@ -26,11 +28,7 @@ def write_record(folder: Path, record: dict[str, Any]) -> None:
 
 def read_record(folder: Path) -> dict[str, Any]:
     """Return the record of a run, empty when there is none."""
-    try:
-        record = json.loads((folder / RECORD).read_text(encoding="utf-8"))
-    except (OSError, ValueError):
-        return {}
-    return record if isinstance(record, dict) else {}
+    return read_json_object(folder / RECORD)
 
 
 __all__ = ("FOLDER_VARIABLE", "HISTORY", "RECORD", "read_record", "write_record")

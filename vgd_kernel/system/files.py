@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import json
 import os
 import stat
 import sys
@@ -167,6 +168,24 @@ def disk_bytes(status: os.stat_result) -> int:
     if sys.platform == "win32":
         return status.st_size
     return status.st_blocks * 512
+
+
+def file_stamp(path: Path) -> tuple[int, int, int] | None:
+    """Return a value that changes when a file is written or replaced; None if it is missing."""
+    try:
+        status = path.stat()
+    except OSError:
+        return None
+    return status.st_ino, status.st_mtime_ns, status.st_size
+
+
+def read_json_object(path: Path) -> dict[str, Any]:
+    """Return the JSON object in a file; an empty one if the file is missing or damaged."""
+    try:
+        value = json.loads(path.read_text("utf-8-sig"))
+    except (OSError, ValueError):
+        return {}
+    return value if isinstance(value, dict) else {}
 
 
 def read_at(descriptor: int, length: int, position: int) -> bytes:
@@ -331,6 +350,7 @@ __all__ = (
     "atomic_writer",
     "delete_locked",
     "disk_bytes",
+    "file_stamp",
     "link_folder",
     "lock_byte",
     "lock_file",
@@ -338,6 +358,7 @@ __all__ = (
     "locked_folder",
     "own_temporary_file",
     "read_at",
+    "read_json_object",
     "replace_file",
     "sync_folder",
     "sync_tree",

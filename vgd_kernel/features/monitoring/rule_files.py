@@ -7,6 +7,7 @@ from pathlib import Path
 
 from vgd_kernel.features.monitoring.alerting.rules import MOST_BYTES, Rule, read_rules
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.system.files import file_stamp
 
 BUILTIN = Path(__file__).with_name("alerting") / "rules.yaml"
 
@@ -40,12 +41,12 @@ class RuleFiles:
         self.rules: list[Rule] = []
         self.problems: list[str] = []
         self._paths = paths
-        self._stamps: list[tuple[int, int] | None] | None = None
+        self._stamps: list[tuple[int, int, int] | None] | None = None
         self._rules: dict[Path, list[Rule]] = {}
 
     def refresh(self) -> bool:
         """Read the files if one has changed, and tell whether one has. Blocks."""
-        stamps = [_stamp(path) for path in self._paths]
+        stamps = [file_stamp(path) for path in self._paths]
         if stamps == self._stamps:
             return False
         self._stamps, problems = stamps, []
@@ -62,14 +63,6 @@ class RuleFiles:
         self.rules = [rule for rule in self._rules.get(BUILTIN, ()) if rule.name not in names] + own
         self.problems = problems
         return True
-
-
-def _stamp(path: Path) -> tuple[int, int] | None:
-    try:
-        status = path.stat()
-    except OSError:
-        return None
-    return status.st_mtime_ns, status.st_size
 
 
 __all__ = ("BUILTIN", "RuleFiles", "read_rule_file")

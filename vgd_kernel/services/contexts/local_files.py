@@ -20,7 +20,7 @@ from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.services.contexts.write_behind import WriteBehind
 from vgd_kernel.system.encodings import marked_encoding
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import file_stamp, write_whole
 
 logger = logging.getLogger(__name__)
 
@@ -108,14 +108,14 @@ class LocalFiles:
 
     def _read(self, scope: ScopeId) -> dict[Any, Any]:
         path = self._path(scope)
-        self._stamps[scope] = _stamp(path)
+        self._stamps[scope] = file_stamp(path)
         data = path.read_bytes()
         return read_text(data.decode(marked_encoding(data) or "utf-8", "surrogatepass"))
 
     def _refresh(self, scope: ScopeId) -> None:
         """Read the file if it was changed; while it is none, the values of before hold."""
         path = self._path(scope)
-        if self._writer.dirty(scope) or _stamp(path) == self._stamps.get(scope):
+        if self._writer.dirty(scope) or file_stamp(path) == self._stamps.get(scope):
             return
         try:
             self.values[scope] = self._read(scope)
@@ -145,7 +145,7 @@ class LocalFiles:
             else:
                 path.parent.mkdir(parents=True, exist_ok=True)
                 write_whole(path, data)
-            self._stamps[scope] = _stamp(path)
+            self._stamps[scope] = file_stamp(path)
 
 
 def _file_name(id: str) -> str:
@@ -180,14 +180,6 @@ def _free_name(path: Path) -> Path:
         for aside in (path.with_name(f"{path.name}.corrupt-{number}") for number in numbers)
         if not aside.exists()
     )
-
-
-def _stamp(path: Path) -> _Stamp | None:
-    try:
-        found = path.stat()
-    except OSError:
-        return None
-    return found.st_ino, found.st_mtime_ns, found.st_size
 
 
 # The text of a context file, as Node-RED writes it: JSON, four spaces, Buffers as lists.

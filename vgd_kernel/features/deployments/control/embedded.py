@@ -26,7 +26,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER, ClusterSettings
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import read_json_object, write_whole
 from vgd_kernel.system.http import LOOPBACK, is_loopback
 from vgd_kernel.system.process import Process, last_lines, runs, start
 from vgd_kernel.system.retry import backoff_s
@@ -119,7 +119,7 @@ class EmbeddedCluster:
                 "machine has no identity. Run `vgd ca init`, restart the server, and add each "
                 "worker with `vgd ca token NAME`."
             )
-        known = self._read("workers.json")
+        known = read_json_object(self._folder / "workers.json")
         wanted = [_name(number) for number in range(1, self._usual() + 1)]
         for name in dict.fromkeys((*wanted, *known)):  # first, so that `close` ends them
             process = self._still_running(name, known.get(name))
@@ -178,7 +178,7 @@ class EmbeddedCluster:
         self._tasks.spawn(self._keep(name, process))
 
     async def _start_scheduler(self, distributed: Any) -> Any:
-        port, options = self._read("scheduler.json").get("port", 0), {}
+        port, options = read_json_object(self._folder / "scheduler.json").get("port", 0), {}
         if self._trust is not None:
             from vgd_kernel.services.security.dask_roles import dask_security
 
@@ -343,7 +343,9 @@ class EmbeddedCluster:
     def _note(self, name: str, process: psutil.Process) -> None:
         self._pids[name] = process.pid
         known = {
-            other: pid for other, pid in self._read("workers.json").items() if other in self._names
+            other: pid
+            for other, pid in read_json_object(self._folder / "workers.json").items()
+            if other in self._names
         }
         known[name] = process.pid
         self._write("workers.json", known)
@@ -366,13 +368,6 @@ class EmbeddedCluster:
     @property
     def _scratch(self) -> Path:
         return self._folder / "scratch"
-
-    def _read(self, file: str) -> dict[str, Any]:
-        try:
-            data = json.loads((self._folder / file).read_text(encoding="utf-8"))
-        except (OSError, ValueError):
-            return {}
-        return data if isinstance(data, dict) else {}
 
     def _write(self, file: str, data: dict[str, Any]) -> None:
         write_whole(self._folder / file, json.dumps(data).encode(), sync=False)

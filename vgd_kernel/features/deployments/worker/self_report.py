@@ -12,7 +12,7 @@ from typing import Any
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.system.files import write_private
+from vgd_kernel.system.files import read_json_object, write_private
 from vgd_kernel.system.process import runs, start_time_s
 
 FILE = "status.json"
@@ -65,11 +65,8 @@ def read_reports(workers: Path) -> list[Json]:
 
 
 def _read(path: Path) -> Json:
-    with contextlib.suppress(OSError, ValueError):
-        report = json.loads(path.read_bytes())
-        if isinstance(report, dict) and {"pid", "birth", "name", "flows"} <= report.keys():
-            return report
-    return {}
+    report = read_json_object(path)
+    return report if {"pid", "birth", "name", "flows"} <= report.keys() else {}
 
 
 def _birth(pid: int) -> int | None:

@@ -18,7 +18,7 @@ from typing import Any
 from vgd_kernel.notebook.drawn.notebook import this_notebook
 from vgd_kernel.notebook.drawn.record import digest
 from vgd_kernel.settings import read_settings, secrets_folder
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import read_json_object, write_whole
 
 Json = Mapping[str, Any]
 
@@ -140,9 +140,7 @@ def _receipt_file(file: Path) -> Path:
 
 
 def _receipt(file: Path) -> Json:
-    with suppress(OSError, ValueError, TypeError):
-        return dict(json.loads(_receipt_file(file).read_bytes()))
-    return {}
+    return read_json_object(_receipt_file(file))
 
 
 __all__ = ("GeneratedFiles", "scheduled_file")

@@ -17,7 +17,7 @@ from vgd_kernel.features.nodered.runtime.projects import Project
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
 from vgd_kernel.services.json_text import make_pretty, read_json, write_json
 from vgd_kernel.services.secrets.credentials import Change
-from vgd_kernel.system.files import atomic_writer
+from vgd_kernel.system.files import atomic_writer, file_stamp
 
 DEFAULT_NAME = "flows.json"
 
@@ -178,14 +178,14 @@ class RuntimeFiles:
             written()
 
         self._replace(self.flows, fill)
-        self._written = _state_of(self.flows), after
+        self._written = file_stamp(self.flows), after
 
     def _copy(
         self, target: BinaryIO, entries: Sequence[Any], changes: Sequence[Change] | None
     ) -> bool:
         """Copy the flows file; False when too much changed, or somebody else wrote it."""
         state, written = self._written
-        if changes is None or written is not entries or state != _state_of(self.flows):
+        if changes is None or written is not entries or state != file_stamp(self.flows):
             return False
         texts = [(_item_of_file(old), _item_of_file(new)) for _, old, new in changes]
         with self.flows.open("rb") as present:
@@ -237,15 +237,6 @@ def _refusing(path: Path) -> Iterator[None]:
 def _item_of_file(entry: Any) -> bytes:
     """Return the text of an entry as `make_pretty` writes it in an array."""
     return make_pretty(write_json([entry])).removeprefix(b"[\n").removesuffix(b"\n]\n")
-
-
-def _state_of(path: Path) -> tuple[int, int, int] | None:
-    """Return what is another when a file was written again."""
-    try:
-        found = path.stat()
-    except OSError:
-        return None
-    return found.st_ino, found.st_size, found.st_mtime_ns
 
 
 def backup_of(path: Path) -> Path:
