@@ -210,7 +210,7 @@ def patch_plan(
         if id in kept.nodes and id not in stopped:
             found = kept.nodes[id].entry, kept.nodes[id].config
             told += kept.findings.get(id, ())
-        elif not _is_disabled(flow, raw):
+        elif not flow.is_node_disabled(raw):
             found = _configured(raw, registry, kept.environment, configs, told)
         problems += told
         findings.pop(id, None)
@@ -237,10 +237,6 @@ def _is_single(plan: Plan, entry: Mapping[str, Any], registry: Registry) -> bool
         return False
     cls = registry.get(entry["type"])
     return cls is None or not cls.spec.config
-
-
-def _is_disabled(flow: Expanded, entry: Entry) -> bool:
-    return bool(entry.get("d")) or flow.is_disabled(str(entry.get("z") or ""))
 
 
 def _configured(

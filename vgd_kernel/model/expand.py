@@ -75,6 +75,10 @@ class Expanded:
             return False
         return container.disabled or self.is_disabled(container.parent or "")
 
+    def is_node_disabled(self, entry: Entry) -> bool:
+        """Tell whether a node is disabled, or is inside a tab or instance that is."""
+        return bool(entry.get("d")) or self.is_disabled(str(entry.get("z") or ""))
+
 
 def expand(entries: Iterable[Mapping[str, Any]]) -> Expanded:
     """Return the nodes of a document with subflow instances and links resolved.

@@ -371,6 +371,15 @@ def _without(entry: Mapping[str, Any], id: str) -> dict[str, Any]:
     return fields
 
 
+def strings_in(value: Any) -> Iterator[str]:
+    """Yield the strings in an entry or a field at any depth, such as the ids of config nodes."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, (dict, list, tuple)):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from strings_in(item)
+
+
 __all__ = (
     "Change",
     "Entry",
@@ -378,4 +387,5 @@ __all__ = (
     "Observer",
     "check_entries",
     "parse_entries",
+    "strings_in",
 )

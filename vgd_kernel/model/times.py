@@ -8,7 +8,7 @@ from __future__ import annotations
 import contextlib
 import re
 from collections.abc import Sequence
-from datetime import timedelta, timezone, tzinfo
+from datetime import datetime, timedelta, timezone, tzinfo
 from functools import partial
 from typing import Annotated, Any, overload
 
@@ -135,8 +135,13 @@ def zone_name(zone: tzinfo) -> str:
     return str(zone)
 
 
+def local_time(epoch_s: float) -> str:
+    """Return a moment in this machine's time zone, as commands print it."""
+    return f"{datetime.fromtimestamp(epoch_s).astimezone():%Y-%m-%d %H:%M:%S}"
+
+
 __all__ = (
     "UNITS_S", "Days", "Duration", "Hours", "OptionalDays", "OptionalSeconds", "Seconds",
-    "WholeSeconds", "exact_duration", "format_duration", "parse_duration", "to_number",
-    "to_seconds", "zone_name",
+    "WholeSeconds", "exact_duration", "format_duration", "local_time", "parse_duration",
+    "to_number", "to_seconds", "zone_name",
 )  # fmt: skip

@@ -8,12 +8,12 @@ Node-RED takes for a change.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.flow import Entry, strings_in
 from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.guests import RunView
 
@@ -42,9 +42,9 @@ def flat_flow(
     flat = {id: _hosted(entry, marks[id]) for id, entry in entries.items() if id in marks}
     pending = list(flat.values())
     while pending:
-        for id in texts_in(pending.pop()):
+        for id in strings_in(pending.pop()):
             if id not in flat and id in entries and entries[id]["type"] in CORE_CONFIGS:
-                is_shared = any(id in texts_in(entries[k]) for k in entries.keys() - marks - {id})
+                is_shared = any(id in strings_in(entries[k]) for k in entries.keys() - marks - {id})
                 flat[id] = _twin(entries[id], view.folder(), is_shared=is_shared)
                 pending.append(flat[id])
     credentials = {id: entries[id].get("credentials") or {} for id in flat}
@@ -83,7 +83,7 @@ def _in_start_order(flat: Mapping[str, Entry]) -> list[Entry]:
     def add(id: str) -> None:
         if id in flat and id not in seen:
             seen.add(id)
-            for used in texts_in([flat[id].get(field) for field in flat[id]["_vgd"]["uses"]]):
+            for used in strings_in([flat[id].get(field) for field in flat[id]["_vgd"]["uses"]]):
                 add(used)
             ordered.append(flat[id])
 
@@ -136,13 +136,4 @@ def _twin(entry: Entry, folder: FlowFolder, *, is_shared: bool) -> Entry:
     return twin
 
 
-def texts_in(value: Any) -> Iterator[str]:
-    """Yield the texts of an entry at any depth: among them the ids of its config nodes."""
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, (dict, list)):
-        for item in value.values() if isinstance(value, dict) else value:
-            yield from texts_in(item)
-
-
-__all__ = ("CORE_CONFIGS", "CORE_PACKAGE", "NO_TAB", "flat_flow", "texts_in")
+__all__ = ("CORE_CONFIGS", "CORE_PACKAGE", "NO_TAB", "flat_flow")

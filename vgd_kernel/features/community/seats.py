@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.features.community.culprits import Culprit
-from vgd_kernel.features.community.flat_flow import CORE_CONFIGS, CORE_PACKAGE, texts_in
+from vgd_kernel.features.community.flat_flow import CORE_CONFIGS, CORE_PACKAGE
 from vgd_kernel.features.community.reports import NodeJsError
 from vgd_kernel.model.events import StatusFill
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.flow import Entry, strings_in
 from vgd_kernel.model.guests import Guest, RunView
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, config_references
@@ -139,7 +139,7 @@ class Seats:
         if seat.is_config:
             entries, name = self._view.entries(), seat.ctx.name or seat.ctx.node_type
             for id, user in self.by_id.items():
-                if user is not seat and seat.ctx.id in texts_in(entries.get(id)):
+                if user is not seat and seat.ctx.id in strings_in(entries.get(id)):
                     user.ctx.status("red", "ring", f"{name}: {reason}")
 
     def ban(self, seats: Iterable[Seat], reason: str) -> None:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.community.package_rules import PackageRules
+from vgd_kernel.model.flow import strings_in
 
 _CODE_FIELDS = ("func", "initialize", "finalize")
 _USES_GLOBAL = re.compile(r"\bglobal(Context)?\b")
@@ -62,11 +63,11 @@ class UserSettings:
             return f"Its {kind} nodes use {self.by_type[kind]} from settings.js."
         if self.hosts_modules and kind == "function" and entry.get("libs"):
             return "One of its functions imports a module."
-        if self.has_unlisted_globals and any("global.keys" in text for text in _texts(entry)):
+        if self.has_unlisted_globals and any("global.keys" in text for text in strings_in(entry)):
             return "It lists the global context, and settings.js sets exportGlobalContextKeys."
         if not self.live_globals or kind not in _READERS:
             return ""
-        text = "\n".join(_texts({k: v for k, v in entry.items() if k not in ("info", "name")}))
+        text = "\n".join(strings_in({k: v for k, v in entry.items() if k not in ("info", "name")}))
         if not _USES_GLOBAL.search(text):
             return ""
         for key in self.live_globals:
@@ -79,14 +80,6 @@ class UserSettings:
 
 
 _READERS = frozenset({"function", "change", "switch", "inject", "template", "trigger", "debug"})
-
-
-def _texts(value: Any) -> Iterator[str]:
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, (dict, list, tuple)):
-        for item in value.values() if isinstance(value, dict) else value:
-            yield from _texts(item)
 
 
 __all__ = ("UserSettings",)

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
 
 from vgd_kernel.model.checks.view import Entry, View, finding
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.fields import has_environment
+from vgd_kernel.model.flow import strings_in
 from vgd_kernel.model.node import config_references
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.type_names import FLOW_WIDE, builtin_type
@@ -68,23 +68,12 @@ def _unused(view: View) -> Iterator[Problem]:
     for entry in view.document:
         for key, value in entry.items():
             if key not in ("id", "z", "type", "wires"):
-                used.update(text for text in _texts(value) if text in candidates)
+                used.update(text for text in strings_in(value) if text in candidates)
     for id, entry in candidates.items():
         if id not in used:
             action = "Select it in a node's form, or remove it."
             seen = "This config node is unused"
             yield finding(entry, "", seen, "", action, code="unused-config")
-
-
-def _texts(value: Any) -> Iterator[str]:
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, dict):
-        for item in value.values():
-            yield from _texts(item)
-    elif isinstance(value, list):
-        for item in value:
-            yield from _texts(item)
 
 
 __all__ = ("check_configs",)

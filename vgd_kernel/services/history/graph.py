@@ -44,9 +44,7 @@ class Graph:
         self._registry = registry
         self._configs: dict[str, Node | None] = {}
         self.nodes = {
-            id: entry
-            for id, entry in flow.nodes.items()
-            if not entry.get("d") and not flow.is_disabled(str(entry.get("z") or ""))
+            id: entry for id, entry in flow.nodes.items() if not flow.is_node_disabled(entry)
         }
         self.incoming: dict[str, list[tuple[str, int]]] = {id: [] for id in self.nodes}
         self._outgoing: dict[str, list[str]] = {id: [] for id in self.nodes}

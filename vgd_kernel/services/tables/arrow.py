@@ -15,7 +15,6 @@ from typing import Any
 from vgd_kernel.services.tables.columns import (
     column_apart,
     column_together,
-    has_str_dtype,
     put_together,
     take_apart,
 )
@@ -115,8 +114,8 @@ def _to_series(kind: str, array: Any, memory: Any, address: int) -> Any:
     import numpy
     import pandas
 
-    if kind == "str" and not has_str_dtype():
-        kind = _TEXTS_WITH_NAN
+    if kind == "str" and not isinstance(pandas.api.types.pandas_dtype(kind), pandas.StringDtype):
+        kind = _TEXTS_WITH_NAN  # the sender has pandas 3, whose text dtype pandas 2 lacks
     if kind == "category" or (kind.startswith("datetime64") and "," in kind):
         return array.to_pandas().copy()  # Arrow's type says it all
     if kind in ("object", _TEXTS_WITH_NAN):

@@ -29,13 +29,6 @@ def column_apart(series: Any) -> list[Any]:
     return [str(kind), series.astype(object).where(series.notna(), None).tolist()]
 
 
-def has_str_dtype() -> bool:
-    """Tell whether ``str`` names the text dtype, as since pandas 3; another worker may send it."""
-    import pandas
-
-    return isinstance(pandas.api.types.pandas_dtype("str"), pandas.StringDtype)
-
-
 def column_together(column: list[Any]) -> Any:
     """Return the pandas Series that `column_apart` took apart."""
     import pandas
@@ -105,4 +98,4 @@ def put_together(parts: list[Any], read: Callable[[Any], Any] = column_together)
     return frame
 
 
-__all__ = ("column_apart", "column_together", "has_str_dtype", "put_together", "take_apart")
+__all__ = ("column_apart", "column_together", "put_together", "take_apart")

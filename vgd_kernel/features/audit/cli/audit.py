@@ -8,7 +8,6 @@ import math
 import sys
 import time
 from collections.abc import Iterator
-from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -19,6 +18,7 @@ from vgd_kernel.features.audit.chain import Entry, first_break
 from vgd_kernel.features.audit.changes import FILTERS, Change, Question, answer
 from vgd_kernel.features.audit.log import FILE, read_entries
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
+from vgd_kernel.model.times import local_time
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
@@ -135,7 +135,7 @@ def _in_a_file(arguments: argparse.Namespace) -> list[Entry] | None:
 def _print_table(changes: list[Change], question: Question, *, of_hub: bool) -> None:
     if not changes:
         limits = (("since", question.begin), ("before", question.end))
-        span = " and ".join(f"{word} {_time(at)}" for word, at in limits if math.isfinite(at))
+        span = " and ".join(f"{word} {local_time(at)}" for word, at in limits if math.isfinite(at))
         say(f"No matching changes {span or 'in the log'}.")
         return
     rows: list[dict[str, Any]] = []
@@ -144,7 +144,12 @@ def _print_table(changes: list[Change], question: Question, *, of_hub: bool) -> 
         status = change["result"]
         outcome = "done" if status < 400 else f"{_RESULTS.get(status, 'failed')} ({status})"
         thing = f"{change['kind']} {change['name']}".strip()
-        row = {"time": _time(change["time"]), "thing": thing, "result": outcome, "change": first}
+        row = {
+            "time": local_time(change["time"]),
+            "thing": thing,
+            "result": outcome,
+            "change": first,
+        }
         rows.append({**change, **row})
         rows += [{**dict.fromkeys(rows[-1], " "), "change": line} for line in further]
     spaces = ("space",) if of_hub or len({change["space"] for change in changes}) > 1 else ()
@@ -163,10 +168,6 @@ def _differences(change: Change) -> list[str]:
         f"{name}: {f'{text(before, name)} -> ' if before else ''}{text(after, name)}"
         for name in before | after
     ]
-
-
-def _time(moment_s: float) -> str:
-    return f"{datetime.fromtimestamp(moment_s).astimezone():%Y-%m-%d %H:%M:%S}"
 
 
 __all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -6,7 +6,6 @@ import argparse
 import json
 import time
 from collections.abc import Mapping
-from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +13,7 @@ from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.worker.self_report import read_reports
 from vgd_kernel.model.placement import WHEN_ALONE
-from vgd_kernel.model.times import format_duration
+from vgd_kernel.model.times import format_duration, local_time
 from vgd_kernel.services.cluster.card import describe_labels
 
 Report = Mapping[str, Any]
@@ -95,7 +94,7 @@ def _row(flow: Report, *, is_running: bool) -> dict[str, Any]:
 def _when(time_s: float) -> str:
     """Return a moment in local time, and how far it is from now."""
     span = format_duration(abs(time.time() - time_s))
-    moment = f"{datetime.fromtimestamp(time_s).astimezone():%Y-%m-%d %H:%M:%S}"
+    moment = local_time(time_s)
     return f"{moment} (in {span})" if time_s > time.time() else f"{moment} ({span} ago)"
 
 

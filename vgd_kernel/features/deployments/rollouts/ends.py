@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 
 from pydantic import BaseModel
 
-from vgd_kernel.features.deployments.rollouts.splitting import running_nodes
+from vgd_kernel.features.deployments.rollouts.splitting import mention, running_nodes
 from vgd_kernel.model.expand import LISTENERS
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.homes import texts_of
@@ -109,7 +109,7 @@ def ends_of(old: list[Entry], new: list[Entry]) -> list[End]:
     waiting = before.after(_waits)
     return [
         End(
-            name=_label(after.nodes[twins[id]] if id in twins else before.nodes[id]),
+            name=mention(after.nodes[twins[id]] if id in twins else before.nodes[id]),
             old=id,
             new=twins.get(id, ""),
             waits=id in waiting,
@@ -122,10 +122,6 @@ def ends_of(old: list[Entry], new: list[Entry]) -> list[End]:
 
 def _same(one: Entry, other: Mapping[str, object], fields: Iterable[str]) -> bool:
     return all((one.get(field) or "") == (other.get(field) or "") for field in fields)
-
-
-def _label(entry: Entry) -> str:
-    return f'the {entry["type"]} node "{entry.get("name") or entry["id"]}"'
 
 
 __all__ = ("End", "ends_of")

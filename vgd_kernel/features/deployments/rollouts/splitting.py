@@ -76,7 +76,7 @@ def splitting(
         *_single_nodes(new, flows[1], sources[1]),
         *(
             (
-                f"{_called(entry)} is tied to one machine and must not run twice there; to allow "
+                f"{mention(entry)} is tied to one machine and must not run twice there; to allow "
                 "that, change the offline behavior in its placement"
             )
             for part in after.partitions
@@ -87,7 +87,7 @@ def splitting(
     ]
     if remembering is not None and not key:
         reasons.append(
-            f"{_called(remembering)} is stateful, so related messages must reach the same "
+            f"{mention(remembering)} is stateful, so related messages must reach the same "
             "revision; specify a key, such as topic"
         )
     if not any(True for id in sources[1] for _ in wires_of(flows[1][id])):
@@ -145,7 +145,7 @@ def _unlike_sources(
             changes.everything or id in changes.nodes or nodes[id].get("z") in changes.containers
         )
         if restarts or (id in before) != (id in after):
-            yield f"{_called(nodes[id])} has changed, and both revisions would share this source"
+            yield f"{mention(nodes[id])} has changed, and both revisions would share this source"
 
 
 def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) -> Iterator[str]:
@@ -157,17 +157,18 @@ def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) 
             entry["type"] == "udp out" and entry.get("outport")
         )
         if has_type(entry, *_CONVERSING):
-            yield f"{_called(entry)} holds open conversations, which belong to one replica"
+            yield f"{mention(entry)} holds open conversations, which belong to one replica"
         elif is_answering(entry) or listens:
-            yield f"{_called(entry)} uses connections that only one revision can have"
+            yield f"{mention(entry)} uses connections that only one revision can have"
         elif id in sources and id not in drawn:
-            yield f"{_called(entry)} is a source inside a subflow"
+            yield f"{mention(entry)} is a source inside a subflow"
         elif id in sources and id in fed:
-            yield f"{_called(entry)} both receives messages and generates its own"
+            yield f"{mention(entry)} both receives messages and generates its own"
 
 
-def _called(entry: Entry) -> str:
+def mention(entry: Entry) -> str:
+    """Return how a message names a node."""
     return f'the {entry["type"]} node "{entry.get("name") or entry["id"]}"'
 
 
-__all__ = ("STATE_STAYS", "Splitting", "running_nodes", "splitting")
+__all__ = ("STATE_STAYS", "Splitting", "mention", "running_nodes", "splitting")

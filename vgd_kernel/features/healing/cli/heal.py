@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import json
 import time
-from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli import durations
@@ -13,6 +12,7 @@ from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import visible
 from vgd_kernel.features.healing.incidents import REMEDIES
 from vgd_kernel.model.errors import FlowSyntaxError
+from vgd_kernel.model.times import local_time
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
@@ -131,7 +131,7 @@ def _treat_messages(client: Client, arguments: argparse.Namespace) -> None:
         rows = [
             {
                 "id": row["id"],
-                "time": _clock(row["time"]),
+                "time": local_time(row["time"]),
                 "node": row["node_name"],
                 "payload": json.dumps(row["msg"].get("payload"), ensure_ascii=False)[:40],
                 "reason": row["reason"][:200],
@@ -165,7 +165,9 @@ def _show(overview: dict[str, Any], as_json: bool) -> None:
     for incident in reversed(overview["incidents"]):
         state = "open" if incident["closed"] is None else "over"
         subject = incident["flow"] or incident["worker"]
-        lines.append(f"{_clock(incident['opened'])}  {subject}  {state}  {incident['sentence']}")
+        lines.append(
+            f"{local_time(incident['opened'])}  {subject}  {state}  {incident['sentence']}"
+        )
         lines += [f"    {_line(action)}" for action in incident["actions"]]
         if incident["needs_person"]:
             lines.append(f"    Needs attention: {incident['needs_person']}.")
@@ -180,13 +182,9 @@ def _show(overview: dict[str, Any], as_json: bool) -> None:
 
 
 def _line(action: dict[str, Any]) -> str:
-    due = f" Due {_clock(action['due'])}." if action["due"] else ""
+    due = f" Due {local_time(action['due'])}." if action["due"] else ""
     outcome = "" if action["remedy"] == "set_aside" else _OUTCOMES.get(action["outcome"], "")
     return visible(f"{action['id']}  {action['sentence']}{due}{outcome}".lstrip())
-
-
-def _clock(time_s: float) -> str:
-    return f"{datetime.fromtimestamp(time_s).astimezone():%Y-%m-%d %H:%M:%S}"
 
 
 __all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

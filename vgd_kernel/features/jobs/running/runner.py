@@ -33,7 +33,7 @@ from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.targets import FLOW, kind_of, typed_values
 from vgd_kernel.features.jobs.settings import KERNEL_START_S
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
+from vgd_kernel.model.expand import STATUS_TYPE, SUBFLOW_PREFIX, expand
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.python_environment import Entries, declarations
@@ -294,7 +294,7 @@ def refuse_empty(document: FlowDocument, name: str) -> None:
             f"The flow {name} is empty: it has no nodes to run. Add nodes and save it, or choose "
             "another file for the job."
         )
-    if all(entry["type"] in PASSIVE_TYPES or _is_disabled(entry, flow) for entry in nodes):
+    if all(entry["type"] in PASSIVE_TYPES or flow.is_node_disabled(entry) for entry in nodes):
         raise TargetError(
             f"The flow {name} has nothing to run: its nodes are disabled or only wait for other "
             "nodes. Enable or add a node that starts the flow, and save it."
@@ -306,10 +306,6 @@ def _is_node(entry: Entry) -> bool:
         return False  # the nodes inside a subflow instance are entries of their own
     node_class = installed().get(entry["type"])
     return node_class is None or not node_class.spec.config
-
-
-def _is_disabled(entry: Entry, flow: Expanded) -> bool:
-    return bool(entry.get("d")) or flow.is_disabled(str(entry.get("z") or ""))
 
 
 __all__ = ("NOTEBOOK_COMMAND", "Runner", "refuse_empty")

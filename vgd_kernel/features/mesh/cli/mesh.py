@@ -9,6 +9,7 @@ from typing import Any
 
 from vgd_kernel.cli.remote import print_rows, server
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.model.times import local_time
 
 NAME = "mesh"
 HELP = "show the machines, their links, the leader and network partitions, now or in the past"
@@ -40,7 +41,7 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.history:
         events = answer["events"][::-1]
         if not arguments.json:
-            events = [{**event, "time": _local(event["time"])} for event in events]
+            events = [{**event, "time": local_time(event["time"])} for event in events]
         print_rows(events, ("time", "level", "text"), as_json=arguments.json)
     elif arguments.json:
         print(json.dumps(answer, ensure_ascii=False))
@@ -56,7 +57,7 @@ def _print_picture(answer: dict[str, Any], *, all_links: bool) -> None:
     from vgd_kernel.features.mesh.picture import Picture
 
     picture = msgspec.convert(answer, Picture)
-    say(f"{_local(picture.time)}: {reading.summary(picture)}")
+    say(f"{local_time(picture.time)}: {reading.summary(picture)}")
     print()
     print_rows(map(reading.machine_row, picture.machines), reading.MACHINE_COLUMNS, as_json=False)
     if links := picture.links if all_links else reading.notable_links(picture):
@@ -64,10 +65,6 @@ def _print_picture(answer: dict[str, Any], *, all_links: bool) -> None:
         print_rows(map(reading.link_row, links), reading.LINK_COLUMNS, as_json=False)
     for problem in picture.problems:
         say(f"vgd: {problem}", error=True)
-
-
-def _local(time_s: float) -> str:
-    return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(time_s))
 
 
 __all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -15,6 +15,7 @@ from typing import Any
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.terminal import visible
 from vgd_kernel.model.errors import ServerError
+from vgd_kernel.model.times import local_time
 
 NAME = "top"
 HELP = "show live health and metrics for every flow"
@@ -104,7 +105,7 @@ def lines_of(overview: Mapping[str, Any], sort: str) -> Iterator[tuple[str, str]
     total, flows = overview["total"], _in_order(overview, sort)
     labels = Counter(map(_label, overview["flows"]))
     counts = ", ".join(f"{count} {label}" for label, count in labels.items())
-    clock = f"{datetime.fromtimestamp(overview['time']).astimezone():%Y-%m-%d %H:%M:%S}"
+    clock = local_time(overview["time"])
     if not flows:
         nothing = (
             "Nothing is deployed." if overview["is_live"] else "Nothing was recorded at that time."

@@ -27,7 +27,7 @@ from vgd_kernel.features.tables.inspection.upstream import (
 )
 from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview, Previews
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.flow import Entry, FlowDocument, strings_in
 from vgd_kernel.model.folders import absolute_file, file_locator, folder_of
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.registry import Registry
@@ -202,7 +202,7 @@ def _input_tables(node: NodePlan, inputs: _Inputs) -> dict[str, Any]:
         payloads = (_as_table(arrival.msg.get("payload")) for arrival in inputs.arrivals)
         first = next((table for table in payloads if table is not None), None)
         tables = {} if first is None else {"": first}
-    chosen = set(_texts(node.entry))
+    chosen = set(strings_in(node.entry))
     return {
         name: {**inputs.summary(table), "values": frequent_values(table, chosen)}
         for name, table in tables.items()
@@ -228,7 +228,7 @@ def _is_figure(payload: Any) -> bool:
 def _shown(preview: Preview, inputs: _Inputs, node: NodePlan) -> dict[str, Any]:
     result = None
     if preview.table is not None:
-        values = frequent_values(preview.table, set(_texts(node.entry)))
+        values = frequent_values(preview.table, set(strings_in(node.entry)))
         result = {**inputs.summary(preview.table), "values": values}
     figures: list[Any] = [] if preview.figure is None else [preview.figure]
     if result is None and not figures:
@@ -244,15 +244,6 @@ def _shown(preview: Preview, inputs: _Inputs, node: NodePlan) -> dict[str, Any]:
         "notes": list(preview.notes),
         "isCut": inputs.is_cut or preview.is_cut,
     }
-
-
-def _texts(value: Any) -> Iterator[str]:
-    """Yield all texts in a config: among them are the columns that it has chosen."""
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, (dict, list)):
-        for item in value.values() if isinstance(value, dict) else value:
-            yield from _texts(item)
 
 
 def _table_files(root: Path) -> Iterator[str]:
