@@ -103,10 +103,6 @@ export function fieldsOf(data: unknown): Readonly<Record<string, unknown>> {
   return isObject(data) ? data : {};
 }
 
-export function numberOrNull(value: unknown): number | null {
-  return typeof value === 'number' ? value : null;
-}
-
 export function textsOf(value: unknown): string[] {
   return Array.isArray(value) ? value.map(textOf) : [];
 }

@@ -203,15 +203,6 @@ function renamed(entry: Entry, ids: ReadonlyMap<string, string>): Entry {
   return change(entry) as Entry;
 }
 
-/** Entries without the secrets that they brought, and with the marks of those. */
-export function withoutSecrets(entry: Entry): Entry {
-  const { credentials, ...rest } = entry;
-  const names = secretsOf(entry).map(([name]) => name);
-  if (credentials === undefined || names.length === 0) return rest;
-  const own = isObject(entry['vgd']) ? (entry['vgd'] as Record<string, Json>) : {};
-  return { ...rest, vgd: { ...own, secrets: names.sort() } };
-}
-
 /** The secrets that an entry brings in clear text: name and text. */
 export function secretsOf(entry: Entry): [string, string][] {
   const data = entry['credentials'];

@@ -7,8 +7,6 @@ type WithPermissions<Item> = Omit<Item, 'permissions'> & {
   readonly permissions: ReadonlySet<string>;
 };
 
-export type ShareKind = Rest.Share['kind'];
-
 /** Its name is a user's name, or `@` and a group's. */
 export type Space = WithPermissions<Rest.Spaces['spaces'][number]>;
 

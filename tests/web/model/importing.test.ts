@@ -7,7 +7,6 @@ import {
   previewOf,
   readFlowText,
   secretsOf,
-  withoutSecrets,
   type Choice
 } from '../../../labextension/src/model/importing.js';
 import { parsePalette } from '../../../labextension/src/model/palette.js';
@@ -156,14 +155,9 @@ describe('an import', () => {
     expect(doc.getSnapshot().byId.get('n')).toMatchObject({ z: made?.id });
   });
 
-  it('brings no secret into the flow', () => {
+  it('finds the secrets that an entry brings', () => {
     const entry: Entry = { id: 'n', type: 'broker', credentials: { user: '', password: 'pw' } };
     expect(secretsOf(entry)).toEqual([['password', 'pw']]);
-    expect(withoutSecrets(entry)).toEqual({
-      id: 'n',
-      type: 'broker',
-      vgd: { secrets: ['password'] }
-    });
   });
 });
 

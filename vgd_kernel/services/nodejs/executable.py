@@ -45,11 +45,6 @@ class NodeJs:
     path: Path
     version: tuple[int, ...]
 
-    @property
-    def version_text(self) -> str:
-        """The version as people write it: ``24.1.0``."""
-        return ".".join(map(str, self.version))
-
     def npm(self) -> tuple[str, ...]:
         """Return the command that starts npm; the wheel's own ``bin/npm`` does not work.
 
