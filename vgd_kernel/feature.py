@@ -27,11 +27,14 @@ class Feature(NamedTuple):
         exports: Its modules or packages that other features may import, relative to its folder.
         public: The names that it adds to `vgd_kernel`, each as ``module:name`` with the module
             relative to its folder. They are imported when they are first used.
+        libraries: Optional modules that it imports on demand and that no `NodeSpec` requires.
+            ``vgd doctor`` checks that those which are installed load.
     """
 
     requires: tuple[str, ...] = ()
     exports: tuple[str, ...] = ()
     public: tuple[str, ...] = ()
+    libraries: tuple[str, ...] = ()
 
 
 @cache

@@ -15,7 +15,7 @@ from typing import Literal, NamedTuple
 
 from packaging.requirements import Requirement
 
-from vgd_kernel.feature import part_names
+from vgd_kernel.feature import features, part_names
 from vgd_kernel.model.libraries import install_command, known_remedy
 from vgd_kernel.model.registry import installed
 
@@ -24,11 +24,8 @@ HELP = "check that node types, features and the server extension load in this en
 PERMISSION = ""
 
 _PACKAGE = "visualgriddev"
-_LOADED_ON_DEMAND = (
-    "aiohttp", "distributed", "duckdb", "faiss", "fsspec", "jsonatapy", "openpyxl", "polars",
-    "psycopg", "py_mini_racer", "pypdfium2", "python_calamine", "tokenizers", "uvicorn", "zmq",
-)  # fmt: skip
-"""Libraries that no node type requires by name; they are checked if they are installed."""
+_CORE_LIBRARIES = ("aiohttp", "distributed", "jsonatapy", "py_mini_racer", "uvicorn", "zmq")
+"""The core's counterpart of `Feature.libraries`; they are checked if they are installed."""
 
 _PARTS = ("settings", "run_services", "client", "flow_checks", "questions", "worker_part")
 
@@ -88,7 +85,8 @@ def _node_types() -> Iterator[Check]:
     failures = [Check("failed", "node types", text) for text in registry.broken.values()]
     yield from failures or [Check("ok", f"{len(types)} node types")]
     extras = {name: cls.spec.extra for cls in types.values() for name in cls.spec.modules}
-    extras |= {name: "" for name in _LOADED_ON_DEMAND if find_spec(name)}
+    libraries = (name for feature in features().values() for name in feature.libraries)
+    extras |= {name: "" for name in (*_CORE_LIBRARIES, *libraries) if find_spec(name)}
     for module, extra in sorted(extras.items()):
         if find_spec(module.partition(".")[0]) is None:
             advice = f" To use the nodes that need it, run {install_command(extra)}."

@@ -19,4 +19,5 @@ FEATURE = Feature(
     requires=("ai", "tables"),
     exports=("model", "vectors.encoders", "vectors.model_files", "vectors.statements"),
     public=("notebook:VectorStore",),
+    libraries=("faiss", "pypdfium2", "tokenizers"),
 )

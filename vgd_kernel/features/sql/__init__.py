@@ -14,4 +14,4 @@ only when a database needs it.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("ai", "documents", "tables"))
+FEATURE = Feature(requires=("ai", "documents", "tables"), libraries=("duckdb", "psycopg"))

@@ -38,4 +38,5 @@ FEATURE = Feature(
         "stray_text",
     ),
     public=("columns:col",),
+    libraries=("fsspec", "openpyxl", "polars", "python_calamine"),
 )
