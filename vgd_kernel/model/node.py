@@ -45,7 +45,9 @@ from vgd_kernel.model.run_in import RunIn
 if TYPE_CHECKING:
     from vgd_kernel.model.folders import Input
 
-Role = Literal["calls tools", "tool", "conversation", "reply", "public", "input"]
+Role = Literal[
+    "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector"
+]
 """What the core knows about a node type of a feature.
 
 - ``calls tools``: its field ``tools`` lists the ids of nodes that it calls and is placed with.
@@ -54,6 +56,8 @@ Role = Literal["calls tools", "tool", "conversation", "reply", "public", "input"
 - ``reply``: it answers a conversation, and is placed with the node that holds it.
 - ``public``: other people call it, so pins do not apply in its flow.
 - ``input``: `LiveRun.call` sends to it when the flow has no single *link in* or *inject* node.
+- ``stream``: it is in the ``data`` category, but works on a stream of messages, not on one table.
+- ``collector``: when its field ``mode`` is ``collect``, it makes one result of several messages.
 """
 
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")

@@ -20,7 +20,6 @@ from vgd_kernel.model.wiring import wires_of
 
 _COSMETIC = frozenset({"x", "y", "w", "h", "g", "l", "z", "wires", "name", "info", "icon"})
 _RUNS_CODE = frozenset({"function", "python", "link call"})
-_STREAMING = frozenset({"anomaly", "forecast"})
 _MAX_FILES = 200
 
 
@@ -92,7 +91,7 @@ class Graph:
             return False
         if kind.spec.category == "sequence":
             return kind.spec.type != "split"
-        if kind.spec.type == "dataframe":
+        if "collector" in kind.spec.roles:
             return self.nodes[id].get("mode") == "collect"
         return (kind.spec.step or self.knows_senders(id)) and len(self.incoming[id]) > 1
 
@@ -101,7 +100,7 @@ class Graph:
         kind = self.kind(id)
         if kind is None or not kind.__module__.startswith(BUILTIN_MODULES):
             return False
-        return kind.spec.category == "data" and self.nodes[id]["type"] not in _STREAMING
+        return kind.spec.category == "data" and "stream" not in kind.spec.roles
 
     def affects_results(self, id: str) -> bool:
         """Tell whether a node is wired to another and does more than show messages."""

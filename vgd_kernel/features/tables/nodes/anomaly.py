@@ -66,6 +66,7 @@ class Anomaly(StreamNode):
         outputs=2,
         output_labels=("usual", "unusual"),
         keeps=True,
+        roles=("stream",),
         tags=("outlier", "spike", "detect", "stream", "sensor", "alarm", "time series"),
         form={
             "property": hint("Property msg."),

@@ -71,6 +71,7 @@ class DataFrame(Node):
             )
         },
         keeps=True,
+        roles=("collector",),
         modules=("pandas",),
         tags=("pandas", "table", "rows", "csv", "collect"),
         form={

@@ -65,6 +65,7 @@ class Forecast(StreamNode):
         outputs=2,
         output_labels=("within limits", "will exceed a limit"),
         keeps=True,
+        roles=("stream",),
         tags=("predict", "trend", "season", "stream", "sensor", "time series"),
         form={
             "property": hint("Property msg."),
