@@ -1,4 +1,4 @@
-"""Each shared mechanism has one implementation; these patterns find new copies."""
+"""Each shared mechanism has one implementation; these patterns find the copies that ruff cannot."""
 
 import re
 from functools import cache
@@ -12,16 +12,14 @@ ROOT = Path(__file__).parents[2]
 MECHANISMS = [
     (
         "system.files.atomic_writer",
-        r"\bos\.replace\(|\b(draft|beside|temp\w*|tmp\w*|part|unfinished)\.(replace|rename)\("
+        r"\b(draft|beside|temp\w*|tmp\w*|part|unfinished)\.(replace|rename)\("
         r"[^,\n]*\)|delete=False",
-        ("confinement/file_requests.py",),  # it renames for confined code
+        (),
     ),
-    ("system.files.sync_folder", r"\bos\.fsync\(", ("audit/log.py",)),  # it appends
-    ("system.files.lock_file", r"\b((fcntl|posix)\.(flock|lockf)|msvcrt\.locking)\b", ()),
-    ("system.sqlite.connect", r"^[^\"\n]*\bsqlite3\.connect\((?!\":memory:)", ()),
+    ("system.files.lock_file", r"\bposix\.(flock|lockf)\b", ()),
     (
         "system.encodings",
-        r"(from|import) (charset_normalizer|chardet)\b|BOM_UTF16|\"utf-16\" if",
+        r"BOM_UTF16|\"utf-16\" if",
         (),
     ),
     (
@@ -32,8 +30,7 @@ MECHANISMS = [
     ),
     (
         "system.process",
-        r"create_subprocess_|\bPopen\(|subprocess\.(run|call|check_\w+)\(|from subprocess import"
-        r"|os\.kill(pg)?\(|\.children\(recursive|STATUS_ZOMBIE",
+        r"\bPopen\(|\.children\(recursive|STATUS_ZOMBIE",
         # these run without the package
         ("_source_version.py", "confinement/inside/", "/home_transfer.py", "small_install/"),
     ),

@@ -109,7 +109,7 @@ class AuditLog:
                     line = json.dumps(link(fields, _last(file))) + "\n"
                     file.write(line.encode())
                     file.flush()
-                    os.fsync(file.fileno())
+                    os.fsync(file.fileno())  # noqa: TID251 - it appends
                 if is_new:
                     sync_folder(self._file.parent)
         except (OSError, ValueError, KeyError, TypeError) as error:

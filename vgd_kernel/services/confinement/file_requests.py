@@ -80,7 +80,7 @@ class FileRequests:
             os.mkdir(path)
 
     def _rename(self, old: str, new: str) -> None:
-        os.replace(self._entry(old), self._entry(new))
+        os.replace(self._entry(old), self._entry(new))  # noqa: TID251 - confined code asked for it
 
 
 def _status(status: os.stat_result) -> list[Any]:

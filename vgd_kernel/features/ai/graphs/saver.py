@@ -29,7 +29,7 @@ class JournalSaver(SqliteSaver):
 
     def __init__(self, serde: SerializerProtocol, append: Append) -> None:
         """Make the database."""
-        super().__init__(sqlite3.connect(":memory:", check_same_thread=False), serde=serde)
+        super().__init__(sqlite3.connect(":memory:", check_same_thread=False), serde=serde)  # noqa: TID251 - it has no file
         self.setup()
         self._append = append
         self._unwritten: defaultdict[str, list[bytes]] = defaultdict(list)

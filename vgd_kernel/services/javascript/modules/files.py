@@ -131,7 +131,7 @@ _FILES: dict[str, Callable[..., Any]] = {
     "copy": _copy,
     "cp": _copy_tree,
     "fstat": lambda file: _stat(os.fstat(file)),
-    "fsync": os.fsync,
+    "fsync": os.fsync,  # noqa: TID251 - JavaScript's fs.fsync
     "link": os.link,
     "lstat": lambda path: _stat(os.lstat(path)),
     "mkdir": _mkdir,
