@@ -16,8 +16,9 @@ from vgd_kernel.features.community.packages import Package
 from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.installer import Installer
 from vgd_kernel.features.community.palette.lookup import checked
-from vgd_kernel.features.community.palette.manifests import Json, read_json, table
+from vgd_kernel.features.community.palette.manifests import Json, table
 from vgd_kernel.features.community.palette.specs import PackageSpec, parse_spec
+from vgd_kernel.system.files import read_json_object
 
 EDITOR = PackageSpec("@node-red/editor-client", "5.0.7")
 """Node-RED's editor; ``form_frame.js`` is written against this version."""
@@ -75,15 +76,16 @@ class OriginalForms:
         names = packages if isinstance(packages, (list, tuple)) and packages else checked(packages)
         plain = (name if str(name) in known else parse_spec(name).name for name in names)
         sets = [each for name in dict.fromkeys(plain) for each in self._sets(name)]
-        if read_json(self._editor / "package.json").get("version") != EDITOR.version:
+        if read_json_object(self._editor / "package.json").get("version") != EDITOR.version:
             return {"lacks": str(EDITOR)}
         here, public = Path(__file__).parent, self._editor / "public"
         messages = {
-            file.stem: read_json(file) for file in (self._editor / "locales" / _LANGUAGE).iterdir()
+            file.stem: read_json_object(file)
+            for file in (self._editor / "locales" / _LANGUAGE).iterdir()
         }
         messages |= {each["id"]: each.pop("messages") for each in sets}
         if runtime := self._runtime():  # forms borrow words such as "Name" from the core nodes
-            messages["node-red"] = read_json(runtime / _CORE_MESSAGES)
+            messages["node-red"] = read_json_object(runtime / _CORE_MESSAGES)
         own = _text(here / "form_frame.js")
         return {
             "style": "".join(_style(public / name) for name in _STYLES)
@@ -114,7 +116,7 @@ class OriginalForms:
 
     def _sets(self, name: str) -> Iterator[Json]:
         package, known = self._folder(name), self._packages().get(name)
-        section = table(read_json(package / "package.json").get("node-red"))
+        section = table(read_json_object(package / "package.json").get("node-red"))
         if known is not None and known.script:
             section = {"nodes": {known.source.stem: known.script}}
         if not section:
@@ -131,7 +133,7 @@ class OriginalForms:
                         "module": name,
                         "isPlugin": kind == "plugins",
                         "html": _text(page),
-                        "messages": read_json(catalogue),
+                        "messages": read_json_object(catalogue),
                     }
 
 

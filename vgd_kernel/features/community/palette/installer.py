@@ -20,7 +20,7 @@ from vgd_kernel.features.community.package_rules import PackageRules
 from vgd_kernel.features.community.packages import packages_in
 from vgd_kernel.features.community.palette import manifests
 from vgd_kernel.features.community.palette.errors import InstallCancelledError, PackageError
-from vgd_kernel.features.community.palette.manifests import Json, read_json, table
+from vgd_kernel.features.community.palette.manifests import Json, table
 from vgd_kernel.features.community.palette.npm import Cancellation, Npm
 from vgd_kernel.features.community.palette.specs import (
     PackageSpec,
@@ -30,7 +30,7 @@ from vgd_kernel.features.community.palette.specs import (
     parse_spec,
 )
 from vgd_kernel.features.community.settings import PaletteSettings
-from vgd_kernel.system.files import locked, write_whole
+from vgd_kernel.system.files import locked, read_json_object, write_whole
 
 INSTALL_LIMIT_S = 1800.0
 """Longest run of npm; compiling SQLite takes a quarter of an hour on a Raspberry Pi."""
@@ -78,10 +78,10 @@ class Installer:
 
     def installed(self) -> list[Json]:
         """Return the packages by name: `manifests.describe`, ``hasNodes``, ``skippedScripts``."""
-        own = read_json(self.folder / "package.json")
+        own = read_json_object(self.folder / "package.json")
         packages = []
         for name in sorted({*table(own.get("dependencies")), *self._with_nodes()}):
-            if manifest := read_json(self.folder / "node_modules" / name / "package.json"):
+            if manifest := read_json_object(self.folder / "node_modules" / name / "package.json"):
                 skipped = table(own.get(_SKIPPED)).get(name, [])
                 facts = manifests.describe(manifest) | {"hasNodes": manifests.has_nodes(manifest)}
                 packages.append({**facts, "name": name, "skippedScripts": skipped})
@@ -207,7 +207,7 @@ class Installer:
         )
 
     def _checked_version(self, name: str, staged: Path) -> str:
-        manifest = read_json(staged / "package.json")
+        manifest = read_json_object(staged / "package.json")
         version = str(manifest.get("version", ""))
         if not is_allowed(name, version, self.settings.palette_allow):
             raise not_allowed(f"version {version}", self.settings.palette_allow)
@@ -238,7 +238,7 @@ class Installer:
         """Give the folder's ``package.json`` to one process at a time, and write it back."""
         path = self.folder / "package.json"
         with locked(self.folder / ".lock"):
-            own = {"private": True, **read_json(path)}
+            own = {"private": True, **read_json_object(path)}
             own |= {key: table(own.get(key)) for key in ("dependencies", _SKIPPED)}
             yield own
             write_whole(path.resolve(), f"{json.dumps(own, indent=2)}\n".encode())
@@ -266,7 +266,7 @@ def _take_in_peers(staging: Path, name: str) -> None:
     modules = staging / "node_modules"
     for peer in manifests.names_in(modules):
         place = modules / name / "node_modules" / peer
-        has_nodes = manifests.has_nodes(read_json(modules / peer / "package.json"))
+        has_nodes = manifests.has_nodes(read_json_object(modules / peer / "package.json"))
         if peer != name and not has_nodes and not place.exists():
             place.parent.mkdir(parents=True, exist_ok=True)
             (modules / peer).rename(place)

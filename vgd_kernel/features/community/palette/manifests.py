@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
+
+from vgd_kernel.system.files import read_json_object
 
 Json = dict[str, Any]
 
@@ -17,14 +18,6 @@ LONGEST_SCRIPT = 10_000
 """People agree to scripts, so they see more of them."""
 
 _INSTALL_EVENTS = ("preinstall", "install", "postinstall")
-
-
-def read_json(path: Path) -> Json:
-    """Return the object in a file; an empty one when there is none."""
-    try:
-        return table(json.loads(path.read_text("utf-8-sig")))
-    except (OSError, ValueError):
-        return {}
 
 
 def table(value: Any) -> Json:
@@ -54,7 +47,7 @@ def describe(manifest: Mapping[str, Any]) -> Json:
 
 def install_scripts(package: Path) -> list[str]:
     """Return the scripts that npm would run for a package and all below it: ``name: command``."""
-    manifest = read_json(package / "package.json")
+    manifest = read_json_object(package / "package.json")
     commands = _commands(manifest)
     if not commands and (package / "binding.gyp").is_file():
         commands = ["node-gyp rebuild"]  # npm's default
@@ -102,4 +95,4 @@ def _text(value: Any, longest: int = LONGEST_TEXT) -> str:
     return text if len(text) <= longest else f"{text[:longest]}…"
 
 
-__all__ = ("describe", "has_nodes", "install_scripts", "names_in", "read_json", "table")
+__all__ = ("describe", "has_nodes", "install_scripts", "names_in", "table")
