@@ -147,6 +147,15 @@ def test_an_unknown_type_is_named_and_left_out_while_the_rest_runs(
     assert flow.read_text("utf-8") == text
 
 
+def test_a_flow_with_no_node_left_does_not_claim_that_the_rest_runs(
+    flow: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    flow.write_text(json.dumps([{"id": "t", "type": "tab"}, {**ALIEN, "wires": []}]), "utf-8")
+    assert main(["run", str(flow), "--until-idle"]) == 2
+    (line,) = capsys.readouterr().err.splitlines()
+    assert "The flow was not started" in line
+
+
 def test_strict_starts_nothing_on_an_unknown_type(
     flow: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

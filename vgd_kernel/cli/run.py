@@ -18,10 +18,10 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.errors import FlowSyntaxError, MessageError
+from vgd_kernel.model.errors import FlowSyntaxError, MessageError, Problem
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord
 from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.graph import REST_RUNS, refuse
 from vgd_kernel.model.guests import EndsWhenIdle
 from vgd_kernel.model.node_names import display_name
 from vgd_kernel.model.secrecy import redact
@@ -88,11 +88,16 @@ def run(arguments: argparse.Namespace) -> int:
     problems = check_flow(document, types_for(document, flow_file(arguments.file), may_run=True))
     refuse(problems, strict=arguments.strict)
     injections = [parse_injection(text, document) for text in arguments.inject]
+    skipped = [problem for problem in problems if REST_RUNS in problem.action]
+    _print_problems(problem for problem in problems if problem not in skipped)
+    printer = Printer(as_json=arguments.json, numbers=number_format(arguments))
+    asyncio.run(_run(document, injections, skipped, printer, arguments))
+    return 1 if printer.failed else 0
+
+
+def _print_problems(problems: Iterable[Problem]) -> None:
     for problem in problems:
         say(f"vgd: {problem.severity}: {problem}", error=True)
-    printer = Printer(as_json=arguments.json, numbers=number_format(arguments))
-    asyncio.run(_run(document, injections, printer, arguments))
-    return 1 if printer.failed else 0
 
 
 def parse_injection(text: str, document: FlowDocument) -> tuple[str, dict[str, Any]]:
@@ -195,6 +200,7 @@ class Printer:
 async def _run(
     document: FlowDocument,
     injections: Iterable[tuple[str, dict[str, Any]]],
+    skipped: Iterable[Problem],
     printer: Printer,
     arguments: argparse.Namespace,
 ) -> None:
@@ -214,6 +220,7 @@ async def _run(
     stopped = asyncio.Event()
     on_stop_request(stopped.set)
     try:
+        _print_problems(skipped)  # only now is it known that the rest runs
         for node, msg in injections:
             if reasons := flow_run.reasons(node):
                 printer.fail(

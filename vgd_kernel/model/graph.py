@@ -38,6 +38,9 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.wiring import is_structural, wires_of
 
+REST_RUNS = "The node is skipped and the rest of the flow runs"
+"""What a problem's action may say; it holds only if the flow starts."""
+
 CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
     check_links,
     check_agents,
@@ -63,7 +66,7 @@ def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
             field="type",
             seen=f'Node type "{entry["type"]}" is installed but failed to load',
             expected="",
-            action=f"The node is skipped and the rest of the flow runs. {failure}",
+            action=f"{REST_RUNS}. {failure}",
             code="unknown-type",
         )
     known = package_of(str(entry["type"]))
@@ -87,10 +90,7 @@ def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
         expected="an installed type (`vgd nodes` lists them)",
         action=" ".join(
             (
-                (
-                    f"The node is skipped and the rest of the flow runs; install {package} or "
-                    "remove the node."
-                ),
+                (f"{REST_RUNS}; install {package} or remove the node."),
                 *filter(None, [advice]),
                 *registry.broken.values(),
             )
@@ -172,9 +172,7 @@ def refuse(problems: Iterable[Problem], *, strict: bool = False) -> None:
 
 def _not_started(problem: Problem) -> Problem:
     """Return a finding that says what became of the flow where nothing may be left out."""
-    said = problem.action.replace(
-        "The node is skipped and the rest of the flow runs", "The flow was not started"
-    )
+    said = problem.action.replace(REST_RUNS, "The flow was not started")
     return replace(problem, action=said)
 
 
@@ -247,6 +245,7 @@ def _check_tabs(document: FlowDocument) -> Iterator[Problem]:
 
 
 __all__ = (
+    "REST_RUNS",
     "check",
     "missing_target",
     "refuse",
