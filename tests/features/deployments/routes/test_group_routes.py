@@ -63,6 +63,11 @@ async def test_a_group_is_deployed_and_changed_on_every_surface(
             assert status["placement"].items() >= {("bring_packages", True), ("when_alone", "here")}
             status = magic("deploy meters --name boxed --sandbox --on role=none").status()
             assert status["sandbox"]["enabled"]
+            waits_s = []
+            monkeypatch.setattr(type(deployment), "wait", lambda self, s: waits_s.append(s) or self)
+            for option in ("--wait 2m", "--wait 0", ""):
+                magic(f"deploy meters --name boxed {option}")
+            assert waits_s == [120, 0, 30]
 
     await asyncio.to_thread(from_python)
     assert (await call("GET", NAME, name="meters"))["devices"]["total"] == 1

@@ -92,7 +92,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--wait",
         type=durations.seconds,
-        default=10.0,
         metavar="S",
         help=(
             "seconds to wait for a worker to run the flow (default: 10); its sources then have up "
@@ -109,6 +108,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Deploy, wait, print the deployment; 1 when this revision does not run, or is degraded."""
+    if arguments.wait is None:  # not the parser's default: `%vgd deploy` has that of `Flow.deploy`
+        arguments.wait = 10.0
     document = read_flow(arguments.file)
     problems = check_flow(
         document, types_for(document, flow_file(arguments.file), "deployments", may_run=True)

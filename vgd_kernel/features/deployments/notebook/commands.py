@@ -47,6 +47,7 @@ class DeploymentCommands(Commands):
             strict=arguments.strict,
             kind=arguments.kind,
             space=arguments.space,
+            **({} if arguments.wait is None else {"wait_s": arguments.wait}),
         )
 
     def _ps(self, arguments: argparse.Namespace) -> None:

@@ -15,6 +15,7 @@ from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Roll
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.replicated import REPLICATED, is_declared
+from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
 from vgd_kernel.notebook.server import connect
@@ -67,6 +68,7 @@ class FlowDeployments(BaseFlow):
         grants: Mapping[str, Sequence[str]] | None = None,
         device_environment: ValuesByDevice | None = None,
         device_secrets: ValuesByDevice | None = None,
+        wait_s: Duration = 30.0,
     ) -> Deployment:
         """Deploy the flow to the cluster, where it keeps running after this kernel stops.
 
@@ -108,6 +110,7 @@ class FlowDeployments(BaseFlow):
             device_environment: With ``each``, environment variables by device name: ``{"meter-1":
                 {"LINE": 3}}``. Values that are not named are unchanged; None removes one.
             device_secrets: The same, for values that are also hidden in logs and debug output.
+            wait_s: How long to wait for the deployment to start; see `Deployment.wait`.
 
         Raises:
             FlowInvalidError: The flow has errors; nothing was deployed.
@@ -115,6 +118,7 @@ class FlowDeployments(BaseFlow):
         """
         from vgd_kernel.features.deployments.notebook.deployment import Deployment
 
+        wait_s = to_seconds(wait_s)  # an invalid value must fail before anything is deployed
         asked = {"labels": read_labels(on), "resources": resources, "replicas": replicas,
                  "partition_key": partition_key, "bring_packages": bring_packages,
                  "when_alone": when_alone, "each": each}  # fmt: skip
@@ -133,7 +137,7 @@ class FlowDeployments(BaseFlow):
             device_environment=device_environment,
             device_secrets=device_secrets,
         )
-        deployment = Deployment(name, space).wait()
+        deployment = Deployment(name, space).wait(wait_s)
         deployment._print_urls()
         return deployment
 
