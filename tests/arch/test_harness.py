@@ -1,5 +1,6 @@
 """The rules that all tests run under."""
 
+import ast
 import errno
 import os
 import re
@@ -57,8 +58,19 @@ def test_limits_are_not_raised_under_the_mark():
     assert patience.server_variables() == {}
 
 
-def test_every_feature_has_an_integration_test_with_the_defaults():
-    sources = "".join(file.read_text("utf-8") for file in TESTS.rglob("test_*.py"))
+def marks_of_each_test(source):
+    body = ast.parse(source).body
+    assignments = (ast.unparse(node) for node in body if isinstance(node, ast.Assign))
+    shared = "".join(text for text in assignments if text.startswith("pytestmark"))
+    for node in body:
+        if getattr(node, "name", "").startswith("test_"):
+            yield " ".join([shared, *map(ast.unparse, node.decorator_list)])
+
+
+def test_every_feature_has_a_test_with_the_defaults_that_is_not_long():
+    texts = (file.read_text("utf-8") for file in TESTS.rglob("test_*.py"))
+    tests = (each for text in texts if ".defaults(" in text for each in marks_of_each_test(text))
+    sources = "".join(each for each in tests if "mark.long" not in each)
     marks = "".join(re.findall(r"pytest\.mark\.defaults\((.*?)\)", sources))
     features = TESTS.parent.glob("vgd_kernel/features/*/__init__.py")
     assert set(re.findall(r"\w+", marks)) == {file.parent.name for file in features}

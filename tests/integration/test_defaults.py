@@ -10,6 +10,7 @@ from patience import PATIENCE_S
 from servers import TOKEN, always_up
 from serving.graphs import network
 from waiting import wait_until
+from wheels import wheel
 
 from vgd_kernel import Flow, ModelRegistry
 from vgd_kernel.cli.main import main
@@ -25,7 +26,10 @@ def server(tmp_path_factory):
     (folder / "prices.csv").write_text("item,price\ntea,2\njam,3\n")
     (folder / "house.md").write_text("# Canteen\nLunch is at noon.")
     (folder / "sum.onnx").write_bytes(network([[1], [10]]))
-    with always_up(folder, {**os.environ, "VGD_WORKERS": "1"}) as served:
+    index = wheel(folder / "wheels", "gauge", "1").parent
+    with always_up(
+        folder, {**os.environ, "VGD_WORKERS": "1", "VGD_PACKAGE_INDEX": str(index)}
+    ) as served:
         yield served
 
 
@@ -35,13 +39,16 @@ def client(server):
         yield connected
 
 
-def deploy(client, name, *steps):
+def deploy(client, name, *steps, packages=()):
     """Deploy nodes in a row, each a type with its fields, between ``in`` and ``out``."""
     flow = Flow(name)
+    if packages:
+        flow.add("python environment", packages=packages)
     last = flow.add("junction", id="in")
     for type, fields in (*steps, ("debug", {"id": "out"})):
         last = last >> flow.add(type, **fields)
-    client.deploy(name, flow.entries(), source=f"{name}.flow.json")
+    placement = {"bring_packages": True} if packages else None
+    client.deploy(name, flow.entries(), placement, source=f"{name}.flow.json")
     assert client.settle(name, timeout_s=PATIENCE_S)["state"] == "running"
 
 
@@ -77,6 +84,13 @@ def test_a_registered_model_predicts(server, client, monkeypatch):
     ModelRegistry().add("sum.onnx", "sum", features=["a", "b"])
     deploy(client, "predict", ("predict", {"model": "sum"}))
     assert answer(client, "predict", {"a": 1, "b": 2}) == [21]
+
+
+@pytest.mark.defaults("environments")
+def test_a_declared_package_is_installed(client):
+    version = {"code": "import gauge\nreturn {'payload': gauge.VERSION}"}
+    deploy(client, "gauge", ("python", version), packages=["gauge==1"])
+    assert answer(client, "gauge") == "1"
 
 
 @pytest.mark.defaults("edge")

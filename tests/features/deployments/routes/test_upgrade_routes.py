@@ -18,6 +18,7 @@ def test_only_an_administrator_can_start_or_cancel(spec):
         assert [role for role, granted in ROLES.items() if needed in granted] == ["admin"]
 
 
+@pytest.mark.defaults("upgrades")
 async def test_an_upgrade_is_checked_recorded_and_audited(call, vgd, keeper, tmp_path):
     deployments = (await keeper.get()).deployments
     deployments.ensure_cluster()
