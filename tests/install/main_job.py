@@ -29,6 +29,7 @@ WIDGET = "application/vnd.jupyter.widget-view+json"
 
 
 def wait_for(look):
+    """Poll like `waiting.wait_until`, which this standalone script cannot import."""
     deadline_s = time.monotonic() + PATIENCE_S
     while time.monotonic() < deadline_s:
         with suppress(httpx.TransportError):

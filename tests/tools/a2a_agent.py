@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import threading
 from typing import Any
 
@@ -12,6 +11,7 @@ from a2a.server import routes, tasks
 from a2a.server.agent_execution import AgentExecutor
 from a2a.server.request_handlers import DefaultRequestHandler
 from starlette.applications import Starlette
+from waiting import until
 
 
 class Agent(AgentExecutor):
@@ -89,8 +89,8 @@ class Agent(AgentExecutor):
             )
             return await (update.requires_input if text == "ask" else update.failed)(words)
         await update.start_work()
-        while text == "wait" and not self.may_end.is_set():
-            await asyncio.sleep(0.01)
+        if text == "wait":
+            await until(self.may_end.is_set)
         if not text:
             await update.add_artifact([part])
         for number, word in enumerate(["x" * 2**19] * 4 if text == "huge" else text.split()):

@@ -1,11 +1,11 @@
 """A run is stored node by node, and can be debugged, compared and retried."""
 
-import asyncio
 import gzip
 import itertools
 
 import pytest
 from history_flows import code, edited, effect, flow, node, sales
+from waiting import until
 
 from vgd_kernel.app import start_run
 from vgd_kernel.engine import RunOptions
@@ -63,9 +63,9 @@ class Runs:
             if document.entry(id)["type"] == "inject":
                 run.inject(id, {"_msgid": "press"})
         await run.wait_started()
-        while stop_when and stop_when not in run.at_work():
-            await asyncio.sleep(0.01)
-        if not stop_when:
+        if stop_when:
+            await until(lambda: stop_when in run.at_work())
+        else:
             await run.idle()
         await run.stop()
         place = self.last / ".history" / "1"
