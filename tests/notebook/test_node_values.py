@@ -1,9 +1,12 @@
 """``run.output`` and ``run.input``: exactly what a node sent and received, or an error."""
 
+import threading
 from itertools import pairwise
+from pathlib import Path
 
 import pandas as pd
 import pytest
+from waiting import until
 
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
@@ -218,3 +221,25 @@ def test_a_subflow_has_the_outputs_of_its_ports_and_data_for_each_instance(flow)
     assert run.input("second", sender="first") == 20
     with pytest.raises(UnknownNodeError, match='"first/add", "second/add"'):
         run.output("add")
+
+
+def test_a_flow_that_is_still_working_is_awaited_or_says_so(flow, tmp_path):
+    folder = str(tmp_path)
+
+    async def slow(msg):
+        await until(Path(folder, str(msg["payload"])).exists)
+        return msg
+
+    flow.add("inject", name="start").python(slow, name="slow").python("return msg", name="last")
+    run = flow.run()
+    run.send("slow", 1)
+    with pytest.raises(FlowError, match='still working, and node "last" has no value yet'):
+        run.output("last", timeout_s=0.01)
+    threading.Timer(12, (tmp_path / "1").touch).start()  # after the default timeout
+    assert run.output("last") == 1
+    run.send("slow", 2)
+    with pytest.warns(UserWarning, match="may get a newer value"):
+        assert run.input("last", timeout_s=0.01) == 1
+    assert run.output("last", timeout_s=0) == 1
+    (tmp_path / "2").touch()
+    assert run.output("last") == 2

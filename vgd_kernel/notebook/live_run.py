@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
+import time
 import warnings
 from collections.abc import Callable, Iterable, Mapping, Sized
 from functools import partial
@@ -56,6 +57,9 @@ else:
     ExtendedRun = extended(BaseRun, "notebook.run_methods")
 
 _TIMED_FOR_MEDIAN = 20
+
+_IDLE_WAIT_S, _FIRST_VALUE_WAIT_S = 10.0, 120.0
+"""How long `LiveRun.output` waits by default for an idle flow, and then for a first value."""
 
 MOST_ROWS = 12
 """Nodes that the table of a run names: those with most messages."""
@@ -440,7 +444,7 @@ class LiveRun(ExtendedRun):
         *,
         number: int | None = None,
         message: bool = False,
-        timeout_s: Duration = 10.0,
+        timeout_s: Duration = _IDLE_WAIT_S,
     ) -> Any:
         """Return the last value that a node sent, as it was before later nodes changed it.
 
@@ -453,7 +457,9 @@ class LiveRun(ExtendedRun):
             port: The output index, starting at 0. You can also pass ``node[1]`` as the node.
             number: The number of an earlier message to return instead, starting at 1.
             message: Return the whole message instead of its payload.
-            timeout_s: How long to wait first for the flow to become idle.
+            timeout_s: How long to wait first for the flow to become idle. With the default, a
+                busy flow gets two more minutes if the node has no value yet. A value from a flow
+                that is still working comes with a warning; 0 neither waits nor warns.
 
         Raises:
             UnknownNodeError: The node does not exist.
@@ -461,7 +467,7 @@ class LiveRun(ExtendedRun):
                 of `Flow.run`.
         """
         node, port = id_or_name(node), port or getattr(node, "port", 0)
-        data = self._node_data(node, timeout_s)
+        data = self._node_data(node, timeout_s, lambda data: any(x.count for x in data.outputs))
         found = node_values.output_of(data, node, port, number)
         if number is None and data.errors and data.errors[-1].time_s > found.time_s:
             text = f'Node "{node}" failed after it sent this value: {data.errors[-1].text}'
@@ -475,7 +481,7 @@ class LiveRun(ExtendedRun):
         sender: str | NodeId | None = None,
         number: int | None = None,
         message: bool = False,
-        timeout_s: Duration = 10.0,
+        timeout_s: Duration = _IDLE_WAIT_S,
     ) -> Any:
         """Return the last value that a node received; see `output`.
 
@@ -491,17 +497,17 @@ class LiveRun(ExtendedRun):
             FlowError: The node received nothing, or the value was not fully retained.
         """
         node, sender = id_or_name(node), None if sender is None else id_or_name(sender)
-        data = self._node_data(node, timeout_s)
+        data = self._node_data(node, timeout_s, lambda data: bool(data.inputs))
         origin = sender and node_values.running_id(self.document, sender)
         if origin and origin in self._run.containers:  # its messages come from the nodes inside
             inner = (each.sender for each in data.inputs if each.sender.startswith(f"{origin}-"))
             origin = next(inner, origin)
         return _value_of(node_values.input_of(data, node, origin, number), whole=message)
 
-    def _node_data(self, node: str, timeout_s: Duration) -> NodeData:
+    def _node_data(
+        self, node: str, timeout_s: Duration, has_value: Callable[[NodeData], bool]
+    ) -> NodeData:
         id, retention = node_values.running_id(self.document, node), self.inspection.retention
-        if self._running and to_seconds(timeout_s):
-            self.wait(timeout_s)
 
         def read() -> NodeData:
             if retention.run_id != self._run.id:
@@ -509,6 +515,24 @@ class LiveRun(ExtendedRun):
             retention.renew()
             return node_values.data_of(retention, id, node)
 
+        if not (self._running and to_seconds(timeout_s)) or self.wait(timeout_s):
+            return engine_loop().call(read)
+        deadline_s = time.monotonic() + _FIRST_VALUE_WAIT_S * (timeout_s == _IDLE_WAIT_S)
+        advice = "Pass a larger timeout_s, or call run.wait(None) first."
+        had_value = has_value(engine_loop().call(read))
+        with Progress(self._run.options.name or "flow", unit="messages") as show:
+            while not engine_loop().watch(self._run.settled(0.5), lambda: show(self._received())):
+                data, is_late = engine_loop().call(read), time.monotonic() > deadline_s
+                if had_value or (is_late and has_value(data)):
+                    text = f'The flow is still working, so node "{node}" may get a newer value.'
+                    warnings.warn(f"{text} {advice}", stacklevel=3)
+                    return data
+                if data.errors and not has_value(data):
+                    break
+                if is_late:
+                    raise FlowError(
+                        f'The flow is still working, and node "{node}" has no value yet. {advice}'
+                    )
         return engine_loop().call(read)
 
     def values(self, node: str | NodeId | None = None) -> list[Any]:
