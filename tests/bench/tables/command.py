@@ -28,9 +28,11 @@ def set_rows(folder: Path, format: str, title: str, questions: Sequence[str]) ->
     paths = [str(folder / size / f"{{}}.{format.lower()}") for size in ("full", "tiny")]
     ways = ["flow", "pandas", *[PRUNED] * (title == "group 1-5"), "polars", "DuckDB"]
     cpu_s, peak_mb = dict.fromkeys(ways, 0.0), dict.fromkeys(ways, 0.0)
+    answer_mb = 0.0
     for question in questions:
         costs = {way: measure(way, question, *paths) for way in ways}
         expected = costs["pandas"].answer
+        answer_mb = max(answer_mb, min(cost.answer_mb for cost in costs.values()))
         for way, cost in costs.items():
             assert cost.answer.keys() == expected.keys(), (question, way)
             assert all(math.isclose(cost.answer[n], expected[n]) for n in expected), (question, way)
@@ -47,6 +49,8 @@ def set_rows(folder: Path, format: str, title: str, questions: Sequence[str]) ->
             )
         ratio = values["polars"] / values["pandas"]
         yield middle_of(f"{name}: polars itself to pandas", "times", 1 / GAINS[format], [ratio])
+    floor = answer_mb / peak_mb["pandas"]
+    yield middle_of(f"{name}: the result alone to pandas", "times", NO_GOAL, [floor])
 
 
 def small_rows(folder: Path, laps: int) -> Iterator[Row]:

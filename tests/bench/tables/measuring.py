@@ -20,10 +20,11 @@ PRUNED = "pandas, needed columns"
 
 @dataclass(frozen=True)
 class Cost:
-    """What a process and its children have used, and the fingerprint of their answer."""
+    """What a process and its children have used, and their answer's size and fingerprint."""
 
     cpu_s: float
     peak_mb: float
+    answer_mb: float
     answer: dict[str, float]
 
 
@@ -44,7 +45,7 @@ def measure(way: str, question: str, path: str, warm_up: str = "", **env: str) -
             with contextlib.suppress(psutil.Error):
                 family = family if samples % 20 else [root, *root.children(recursive=True)]
             peak_bytes = max(peak_bytes, sum(map(_private_bytes, family)))
-        return Cost(float(cpu_s.result()), peak_bytes / 1e6, json.loads(child.stdout.readline()))
+        return Cost(float(cpu_s.result()), peak_bytes / 1e6, *json.loads(child.stdout.readline()))
 
 
 def _private_bytes(process: psutil.Process) -> int:
@@ -76,7 +77,7 @@ def _main(way: str, question: str, path: str, warm_up: str) -> None:
     before_s = _cpu_s() if warm_up else 0
     table = answer(path)
     print(_cpu_s() - before_s, flush=True)
-    print(json.dumps(questions.fingerprint(table)))
+    print(json.dumps([table.memory_usage(deep=True).sum() / 1e6, questions.fingerprint(table)]))
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import local_files
 from vgd_kernel.features.tables.nodes._formats.terms import Options
 from vgd_kernel.features.tables.plan import delimited, lowering
 from vgd_kernel.features.tables.plan.files import NotScannedError
-from vgd_kernel.features.tables.plan.line_shapes import distinct_shapes
+from vgd_kernel.features.tables.plan.line_shapes import RegularShapes, distinct_shapes
 from vgd_kernel.features.tables.plan.sources import plan_source
 from vgd_kernel.features.tables.plan.work import Work
 from vgd_kernel.features.tables.settings import TableSettings
@@ -98,6 +98,15 @@ def test_one_cell_decides_among_rows_of_the_same_shape(tmp_path, column):
 def test_a_shape_keeps_only_leading_zeros():
     lines = b"007,-10.5,a0\n" * 270_000 + b"/:,0\n"  # slices end at every position of a line
     assert distinct_shapes(lines) == (b"099,-99.9,a0\n/:,0\n", 270_001)
+
+
+def test_only_known_cells_in_their_own_columns_need_no_matching():
+    shapes = RegularShapes(b",")
+    for lines in (b"9,a\n99,b\n", b'9,"a,b"\n'):
+        assert shapes.admit(lines, lambda _: True)
+    assert shapes.admit(b'99,a\n9,b\n9,"a,b"\n', lambda _: False)
+    for line in (b"a,9", b"9", b"9,a,", b"09,a", b"9,", b"", b'9,"a', b'9,a,b"') * 2:
+        assert not shapes.admit(b"9,a\n" + line + b"\n", lambda _: False), line
 
 
 @pytest.mark.parametrize("at", [HIDDEN_ROW, len(LINES)])

@@ -14,6 +14,7 @@ import zlib
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -38,7 +39,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import EXCUSES, ME
 from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, Rule, quoted
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
-from vgd_kernel.features.tables.plan.line_shapes import distinct_shapes
+from vgd_kernel.features.tables.plan.line_shapes import RegularShapes, distinct_shapes
 from vgd_kernel.features.tables.plan.work import Work
 
 BLOCK_BYTES = 2**20
@@ -232,13 +233,8 @@ def _has(data: bytes, pattern: str) -> bool:
 
 def _blocks(path: Path, start: int) -> Iterator[bytes]:
     with path.open("rb") as file:
-        while True:
-            file.seek(start + BLOCK_BYTES)
-            size = BLOCK_BYTES + len(file.readline(_MAX_ROW_BYTES))
-            file.seek(start)
-            if not (block := file.read(size)):
-                return
-            start += len(block)
+        file.seek(start)  # only once: seeking defeats the system's read-ahead
+        while block := file.read(BLOCK_BYTES) + file.readline(_MAX_ROW_BYTES):
             if not block.endswith(b"\n") and file.peek(1):
                 raise NotScannedError("a row is longer than 4 MB")
             yield block if block.endswith(b"\n") else block + b"\n"
@@ -254,7 +250,7 @@ def _check_rows(
     """
     index, size, checksum = [(0, len(header))], file.size_bytes, zlib.crc32(header)
     uses_shapes = not layout.dates  # in other cells, no digit matters except a leading zero
-    regular_shapes = set[bytes]()
+    regular_shapes = RegularShapes(layout.separator.encode())
     for block in _blocks(file.path, len(header)):
         file.check()
         rows, offset = index[-1]
@@ -265,7 +261,7 @@ def _check_rows(
         if uses_shapes:
             shapes, line_count = distinct_shapes(block)
             uses_shapes = 2 * len(shapes) < len(block)
-            is_proved = uses_shapes and _match_shapes(shapes, regular, regular_shapes)
+            is_proved = uses_shapes and regular_shapes.admit(shapes, partial(_has, pattern=regular))
         else:
             line_count = int(np.count_nonzero(np.frombuffer(block, np.uint8) == ord("\n")))
         if not (is_proved or _has(block, regular)):
@@ -281,16 +277,6 @@ def _check_rows(
             raise NotScannedError("there are empty rows")
         index.append((rows + line_count, offset + len(block)))
     return index, checksum
-
-
-def _match_shapes(shapes: bytes, pattern: str, matched: set[bytes]) -> bool:
-    """Match the lines that are not in ``matched`` yet, and add them while there is room."""
-    if new := set(shapes.split(b"\n")[:-1]) - matched:
-        if not _has(b"\n".join(new) + b"\n", pattern):
-            return False
-        if len(matched) * max(map(len, new)) < BLOCK_BYTES:
-            matched |= new
-    return True
 
 
 def _check_texts(

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import numpy as np
 import pyarrow as pa
 
 _SLICE_BYTES = 2**18
 """Intermediate arrays of this size stay in the processor's cache."""
+
+_MAX_KEPT_BYTES = 2**20
+_MAX_SPLIT_BYTES = 4096
+"""With more new shapes in a block, matching them is faster than looking up their cells."""
 
 _ZERO, _NINE, _NEWLINE = b"09\n"
 
@@ -34,4 +40,32 @@ def distinct_shapes(lines: bytes) -> tuple[bytes, int]:
     return distinct.buffers()[2][: distinct.total_values_length].to_pybytes(), count
 
 
-__all__ = ("distinct_shapes",)
+class RegularShapes:
+    """Remembers the shapes that matched, because each call of the matcher costs a millisecond.
+
+    The cells of a row are judged independently, so a new combination of known cells matches too.
+    """
+
+    def __init__(self, separator: bytes) -> None:
+        """Take what separates cells."""
+        self._separator = separator
+        self._lines = set[bytes]()
+        self._cells = set[tuple[int, int, bytes]]()
+
+    def admit(self, shapes: bytes, matches: Callable[[bytes], bool]) -> bool:
+        """Tell whether all lines match; ``matches`` must accept all that it accepted before."""
+        if not (new := set(shapes.split(b"\n")[:-1]) - self._lines):
+            return True
+        lines, cells = b"\n".join(new) + b"\n", set[tuple[int, int, bytes]]()
+        if len(lines) <= _MAX_SPLIT_BYTES and b'"' not in lines:  # quotes may hide a separator
+            rows = (line.split(self._separator) for line in new)
+            cells = {(len(row), at, cell) for row in rows for at, cell in enumerate(row)}
+        if not ((cells and cells <= self._cells) or matches(lines)):
+            return False
+        if len(self._lines) * max(map(len, new)) < _MAX_KEPT_BYTES:
+            self._lines |= new
+            self._cells |= cells
+        return True
+
+
+__all__ = ("RegularShapes", "distinct_shapes")

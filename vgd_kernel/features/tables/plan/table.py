@@ -28,7 +28,7 @@ from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.plan.files import ChangedError, File, Scan, options_key
 from vgd_kernel.features.tables.plan.lowering import NotLowered, Query
-from vgd_kernel.features.tables.plan.lowering.dtypes import copy_of_arrow
+from vgd_kernel.features.tables.plan.lowering.dtypes import copy_of_arrow, is_arrow_text
 from vgd_kernel.features.tables.plan.lowering.loaded_groups import (
     in_group_order,
     without_group_order,
@@ -80,7 +80,12 @@ class Spooled:
             names = table.column_names
             for name in (name for name in names if name in self.dtypes):
                 work.progress(f"loading the result: {len(columns) / len(names):.0%}")
-                columns[name] = copy_of_arrow(name, table[name], self.dtypes[name])
+                column, dtype = table[name], self.dtypes[name]
+                is_sorted_later = name in self.group_keys and len(column)  # which copies it
+                if is_sorted_later and is_arrow_text(dtype) and column.type == pa.large_string():
+                    columns[name] = pd.Series(pd.array(column, dtype), copy=False)
+                else:
+                    columns[name] = copy_of_arrow(name, column, dtype)
             frame = pd.DataFrame(columns, copy=False)
             if LABEL in names:
                 labels = pl.DataFrame(table.select([LABEL])).with_columns(any=True)

@@ -51,6 +51,11 @@ def is_text(column: pd.Series[Any]) -> bool:
     return is_strings(column)
 
 
+def is_arrow_text(dtype: Any) -> bool:
+    """Tell whether pandas keeps the strings of a dtype in an Arrow array."""
+    return isinstance(dtype, pd.StringDtype) and dtype.storage == "pyarrow"
+
+
 def cells(probe: pd.DataFrame, name: str) -> pl.Expr:
     """Return a column for comparing, sorting and counting, with null for every empty cell.
 
@@ -189,6 +194,7 @@ __all__ = (
     "cells",
     "column_type",
     "copy_of_arrow",
+    "is_arrow_text",
     "is_text",
     "make_probe",
     "nullable",
