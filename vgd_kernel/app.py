@@ -13,7 +13,7 @@ from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.equipment import deployment_services, make_services, runtime_services
 from vgd_kernel.feature import parts
-from vgd_kernel.model.errors import FlowInvalidError, Problem, VgdError
+from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem, VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.graph import check, refuse
 from vgd_kernel.model.registry import Registry, installed
@@ -250,6 +250,13 @@ class Platform:
 
     def __getitem__(self, kind: type[ServiceT]) -> ServiceT:
         """Return the service of a class that a feature has provided."""
+        if kind not in self._services:
+            owner = kind.__module__.partition(".features.")[2].partition(".")[0]
+            advice = f'Add "{owner}" to `requires` of the feature that uses it, or pass'
+            raise PlatformError(
+                f"No feature has provided {kind.__name__} yet. {advice if owner else 'Pass'} it to "
+                "platform.provide() first."
+            )
         service: ServiceT = self._services[kind]
         return service
 

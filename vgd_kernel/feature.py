@@ -10,13 +10,17 @@ from __future__ import annotations
 import importlib
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cache
-from graphlib import TopologicalSorter
+from graphlib import CycleError, TopologicalSorter
 from types import ModuleType
 from typing import NamedTuple
 
 PACKAGE = "vgd_kernel.features"
+
+
+class FeatureError(ImportError):
+    """A feature is declared incorrectly, or conflicts with another one."""
 
 
 class Feature(NamedTuple):
@@ -52,18 +56,63 @@ def features() -> dict[str, Feature]:
     """Return all features by name, each after those that it requires.
 
     Raises:
-        ImportError: A required feature is missing.
+        FeatureError: A declaration or a required feature is missing, or there is a cycle.
     """
-    declared = {name: importlib.import_module(f"{PACKAGE}.{name}").FEATURE for name in _folders()}
+    declared = {name: _declaration(name) for name in _folders()}
     for name, feature in declared.items():
         for required in feature.requires:
             if required not in declared:
-                raise ImportError(
-                    f'The feature "{name}" requires "{required}", which is missing. Reinstall the '
-                    "visualgriddev package."
+                from difflib import get_close_matches
+
+                close = get_close_matches(required, declared, n=1, cutoff=0.8)
+                raise FeatureError(
+                    f'The feature "{name}" requires "{required}", which does not exist. '
+                    + (f'Did you mean "{close[0]}"? ' if close else "")
+                    + f"Correct `requires` in {_file(f'{PACKAGE}.{name}')}, or restore the "
+                    "missing feature's folder."
                 )
     order = TopologicalSorter({name: feature.requires for name, feature in declared.items()})
-    return {name: declared[name] for name in order.static_order()}
+    try:
+        return {name: declared[name] for name in order.static_order()}
+    except CycleError as error:
+        raise FeatureError(
+            f"Features require each other: {' -> '.join(reversed(error.args[1]))}. Remove one of "
+            "them from `requires`."
+        ) from None
+
+
+def _declaration(name: str) -> Feature:
+    module = importlib.import_module(f"{PACKAGE}.{name}")
+    feature = getattr(module, "FEATURE", None)
+    if not isinstance(feature, Feature):
+        raise FeatureError(
+            f"{module.__file__} does not declare a feature. Add `FEATURE = Feature()`, with "
+            "Feature from vgd_kernel.feature."
+        )
+    for field, value in feature._asdict().items():
+        if isinstance(value, str):
+            raise FeatureError(f'`{field}` in {module.__file__} is a string. Write ("{value}",).')
+    return feature
+
+
+def _file(module: str) -> str:
+    return sys.modules[module].__file__ or module
+
+
+def unique(kind: str, definitions: Iterable[tuple[str, str]]) -> None:
+    """Check names, each given with the name of the module that defines it.
+
+    Raises:
+        FeatureError: A name is defined twice.
+    """
+    modules: dict[str, str] = {}
+    for name, module in definitions:
+        if name in modules:
+            raise FeatureError(
+                f'The {kind} "{name}" is defined in both {_file(modules[name])} and '
+                f"{_file(module)}. Rename or remove one of them."
+            )
+        modules[name] = module
 
 
 def part_names(part: str) -> list[str]:
@@ -106,4 +155,13 @@ def extended(base: type, part: str) -> type:
     return type(name, (*reversed(subclasses), base), {"__module__": __name__})
 
 
-__all__ = ("PACKAGE", "Feature", "extended", "features", "part_names", "parts")
+__all__ = (
+    "PACKAGE",
+    "Feature",
+    "FeatureError",
+    "extended",
+    "features",
+    "part_names",
+    "parts",
+    "unique",
+)

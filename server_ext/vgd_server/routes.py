@@ -11,21 +11,29 @@ import importlib
 import pkgutil
 import re
 from collections.abc import Iterator
+from types import ModuleType
 
-from vgd_kernel.feature import parts
+from vgd_kernel.feature import parts, unique
 from vgd_server import handlers
 
 
-def _declared(name: str) -> Iterator[tuple[str, type]]:
+def _modules() -> Iterator[ModuleType]:
     for part in (handlers, *parts("routes")):
-        yield from getattr(part, name, ())
+        yield part
         for module in pkgutil.iter_modules(getattr(part, "__path__", []), f"{part.__name__}."):
-            yield from getattr(importlib.import_module(module.name), name, ())
+            yield importlib.import_module(module.name)
+
+
+def _declared(name: str) -> list[tuple[str, type]]:
+    rows = [(row, module.__name__) for module in _modules() for row in getattr(module, name, ())]
+    # paths that differ only in the names of their parameters match the same requests
+    unique(f"{name} entry", ((re.sub(r"{\w+}", "{}", row[0]), module) for row, module in rows))
+    return [row for row, _ in rows]
 
 
 def server_routes() -> list[tuple[str, type]]:
     """Return the patterns below the server's base URL, whose handlers check access themselves."""
-    return list(_declared("SERVER_ROUTES"))
+    return _declared("SERVER_ROUTES")
 
 
 def watches() -> dict[str, type]:

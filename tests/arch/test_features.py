@@ -11,10 +11,15 @@ import httpx
 import pytest
 from processes import VGD
 from servers import TOKEN, always_up
+from vgd_server.routes import routes
 from waiting import wait_until
 
 import vgd_kernel
+from vgd_kernel.app import Platform
+from vgd_kernel.feature import FeatureError
+from vgd_kernel.features.monitoring.collector import Collector
 from vgd_kernel.model import installed
+from vgd_kernel.model.errors import PlatformError
 
 GREETER = {
     "__init__.py": """
@@ -222,6 +227,40 @@ def test_without_healing_and_libp2p_a_server_starts_and_runs_a_deployment(tmp_pa
     assert {"deploy", "heal", "libp2p"}.intersection(commands) == {"deploy"}
     assert statuses == [200, 404]
     assert not any("Traceback" in line for line in server.lines)
+
+
+@pytest.mark.parametrize(
+    ("file", "old", "new", "message"),
+    [
+        ("__init__.py", "FEATURE", "OTHER", r"greeter.__init__.py does not declare a feature"),
+        ("__init__.py", "monitoring", "monitring", r'mean "monitoring"\? Correct .*greeter.__init'),
+        ("__init__.py", "monitoring", "gone", r'"gone", which does not exist. Correct .* restore'),
+        ("__init__.py", "monitoring", "greeter", "require each other: greeter -> greeter"),
+        ("__init__.py", '"monitoring",', '"monitoring"', r'Write \("monitoring",\)'),
+        ("settings.py", '"greeter"', '"tables"', r'table "tables" .*tables.settings.py and .*gre'),
+        ("cli/greet.py", '"greet"', '"run"', r'command "run" .*greet.py and .*run.py. Rename'),
+    ],
+)
+def test_a_mistake_in_a_feature_is_one_message(tmp_path, file, old, new, message):
+    environment = install(tmp_path, added={**GREETER, file: GREETER[file].replace(old, new)})
+    done = subprocess.run(
+        (*VGD, "--version"), env=environment, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 2
+    assert re.fullmatch(f"vgd: .*{message}.*\n", done.stderr)
+
+
+def test_a_duplicate_route_names_both_files(monkeypatch):
+    monkeypatch.setattr("vgd_server.handlers.ROUTES", [("/jobs/{other}", object)], raising=False)
+    with pytest.raises(FeatureError, match=r'"/jobs/{}" .*handlers.__init__.py and .*jobs.py'):
+        routes()
+
+
+def test_a_service_that_is_not_provided_yet_names_the_feature_to_require():
+    platform = Platform.__new__(Platform)
+    platform._services = {}
+    with pytest.raises(PlatformError, match=r'Collector yet. Add "monitoring" to `requires`'):
+        platform[Collector]
 
 
 def test_the_core_looks_for_no_node_type_of_a_feature():

@@ -1,7 +1,7 @@
 """The check of imports that `make check` runs finds each kind of violation."""
 
 import pytest
-from import_rules import problems
+from import_rules import misspelled_parts, problems
 
 from vgd_kernel.feature import Feature
 
@@ -32,3 +32,15 @@ def test_a_feature_imports_the_core_and_what_a_required_feature_exports():
 def test_a_violation_is_reported(imports, problem):
     (reported,) = check(*imports)
     assert problem in reported
+
+
+def test_a_misspelled_part_is_reported_unless_something_imports_it(tmp_path):
+    for name in ("run_service", "node/__init__", "notebook/flow_method", "routes", "clients"):
+        file = tmp_path / f"a/{name}.py"
+        file.parent.mkdir(exist_ok=True)
+        file.touch()
+    assert misspelled_parts(tmp_path, {"vgd_kernel.features.a.clients"}) == [
+        "vgd_kernel.features.a.run_service is never loaded: rename it to run_services.py",
+        "vgd_kernel.features.a.node is never loaded: rename it to nodes",
+        "vgd_kernel.features.a.notebook.flow_method is never loaded: rename it to flow_methods.py",
+    ]

@@ -4,12 +4,17 @@
 except in cycles, which they cannot cause at run time.
 """
 
+import re
 import sys
+from difflib import get_close_matches
 from graphlib import CycleError, TopologicalSorter
+from pathlib import Path
 
 import grimp
 
 from vgd_kernel.feature import PACKAGE, features
+
+ROOT = Path(__file__).parents[2]
 
 FOR_TYPE_CHECKERS = ("vgd_kernel",)
 """These modules tell type checkers what discovery finds at run time."""
@@ -103,7 +108,33 @@ def problems(at_run_time, with_types, declared):
         yield f"import cycle: {cycle}"
 
 
+def misspelled_parts(folder: Path, imported: set[str]) -> list[str]:
+    """Report what nothing imports in a folder of features, if it is named almost like a part."""
+    known = {
+        part
+        for package in ("vgd_kernel", "server_ext")
+        for file in (ROOT / package).rglob("*.py")
+        for part in re.findall(
+            r'\b(?:parts\(|part_names\(|extended\(\w+, )"([\w.]+)"', file.read_text("utf-8")
+        )
+    }
+    reports = []
+    for pattern, prefix in (("*.py", ""), ("*/__init__.py", ""), ("notebook/*.py", "notebook.")):
+        names = {
+            part.removeprefix(prefix).split(".")[0] for part in known if part.startswith(prefix)
+        }
+        for file in sorted(folder.glob(f"*/{pattern}")):
+            path = (file.parent if "__init__" in pattern else file).relative_to(folder)
+            module = ".".join((PACKAGE, *path.with_suffix("").parts))
+            close = path.stem not in names and get_close_matches(path.stem, names, 1, 0.8)
+            if close and not any(is_within(each, module) for each in imported):
+                reports.append(f"{module} is never loaded: rename it to {close[0]}{path.suffix}")
+    return reports
+
+
 if __name__ == "__main__":
-    found = list(problems(imports_of(with_types=False), imports_of(with_types=True), features()))
+    imports = imports_of(with_types=True)
+    found = list(problems(imports_of(with_types=False), imports, features()))
+    found += misspelled_parts(ROOT / "vgd_kernel/features", {module for _, module in imports})
     print("\n".join(found) or "The import rules hold.")
     sys.exit(bool(found))

@@ -19,17 +19,21 @@ import json
 import pkgutil
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from importlib.metadata import version
 from types import ModuleType
 from typing import Any
 
 from vgd_kernel import cli
 from vgd_kernel.cli.ending import end_with
-from vgd_kernel.cli.remote import in_space, take_space
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.feature import parts
+from vgd_kernel.feature import FeatureError, parts, unique
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.system.host import use_utf8_streams
+
+# An upgrade imports this module to check that the settings of all features load.
+with suppress(FeatureError):  # `main` gets it again, and reports it
+    importlib.import_module("vgd_kernel.cli.remote")
 
 HEADINGS = {
     "common": "Common commands",
@@ -96,11 +100,14 @@ def subcommands(wanted: str = "") -> list[ModuleType]:
         found = [module for module in modules if hasattr(module, "NAME")]
         if found:
             break
+    unique("command", ((module.NAME, module.__name__) for module in found))
     return found
 
 
 def make_parser(wanted: str = "") -> argparse.ArgumentParser:
     """Return the parser of the whole command line, or of one subcommand (see `subcommands`)."""
+    from vgd_kernel.cli.remote import take_space
+
     parser = _Parser(
         prog="vgd", description="VisualGridDev: check, run, deploy and schedule flows."
     )
@@ -129,7 +136,7 @@ def _described(module: ModuleType) -> str:
     return f"{module.HELP}. Required server permissions: {needed}."
 
 
-def report(error: VgdError, *, as_json: bool) -> None:
+def report(error: VgdError | FeatureError, *, as_json: bool) -> None:
     """Print an error to standard error, as text or as one JSON object."""
     if as_json:
         problems: list[dict[str, Any]] = []
@@ -148,7 +155,11 @@ def main(argv: Sequence[str] | None = None) -> int:
     given = list(sys.argv[1:] if argv is None else argv)
     if given[:1] == ["help"]:
         given = [*given[1:], "--help"]
-    arguments = make_parser(given[0] if given else "").parse_args(given)
+    try:
+        arguments = make_parser(given[0] if given else "").parse_args(given)
+    except FeatureError as error:
+        report(error, as_json="--json" in given)
+        return 2
     arguments.own_process = argv is None  # else somebody calls it within theirs
     if isinstance(sys.stdout, io.TextIOWrapper):  # a name may have what the terminal has not
         sys.stdout.reconfigure(errors="backslashreplace")
@@ -159,10 +170,12 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _carry_out(arguments: argparse.Namespace) -> int:
+    from vgd_kernel.cli.remote import in_space
+
     try:
         with in_space(getattr(arguments, "space", "")):
             code: int = arguments.run(arguments)
-    except VgdError as error:
+    except (VgdError, FeatureError) as error:
         report(error, as_json=arguments.json)
         return 2
     except BrokenPipeError:

@@ -142,8 +142,8 @@ class HeadlessServer:
                 reason = f"it took more than {START_LIMIT_S:g} s{reason and f' ({reason})'}"
             reason = reason or f"it {describe_exit(self._process.returncode)}"
             raise ServerError(
-                f"The server for jobs and deployments did not start on {order.host}: {reason}. "
-                "Run `vgd doctor` to check this installation."
+                f"The server for jobs and deployments did not start on {order.host}: "
+                f"{reason.removesuffix('.')}. Run `vgd doctor` to check this installation."
             )
         self.place = ServerPlace(place, order.token)
         atexit.register(self.close)
