@@ -122,10 +122,10 @@ class _SharedMethods:
         """Lets a language model call *tool* nodes until it can answer."""
     def anomaly(
         self, /, *, property: str | Property = "payload", lower: float | None = None,
-        upper: float | None = None, window: int = 100, season_s: float | timedelta = 0,
-        gap_s: float | timedelta = 0, key: str | Property = "topic", time: str | Property = "",
-        column: str = "", time_column: str = "", key_column: str = "", threshold: float = 6,
-        noise: float = 0, method: Literal["adaptive", "fixed"] = "adaptive",
+        upper: float | None = None, window: int = 100, season_s: float | str | timedelta = 0,
+        gap_s: float | str | timedelta = 0, key: str | Property = "topic",
+        time: str | Property = "", column: str = "", time_column: str = "", key_column: str = "",
+        threshold: float = 6, noise: float = 0, method: Literal["adaptive", "fixed"] = "adaptive",
         alarms: Literal["auto", "episode", "value"] = "auto",
         others: Literal["suppress", "pass"] = "suppress", name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
@@ -182,10 +182,11 @@ class _SharedMethods:
     ) -> NodeRef:
         """Groups messages into sequences, with new `parts`."""
     def cache(
-        self, /, file: StrPath = "", *, key: str | Value = ..., ttl_s: float | timedelta = 3600,
-        count: int = 10000, size_mib: float = 64, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        self, /, file: StrPath = "", *, key: str | Value = ...,
+        ttl_s: float | str | timedelta = 3600, count: int = 10000, size_mib: float = 64,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Caches results on disk, so that a slow step runs only once per key."""
     def change(
@@ -352,10 +353,10 @@ class _SharedMethods:
         """Defines the metrics that evaluate a deployed flow in rollouts, A/B tests and health checks."""
     def forecast(
         self, /, *, property: str | Property = "payload", lower: float | None = None,
-        upper: float | None = None, window: int = 100, season_s: float | timedelta = 0,
-        gap_s: float | timedelta = 0, key: str | Property = "topic", time: str | Property = "",
-        column: str = "", time_column: str = "", key_column: str = "",
-        ahead_s: float | timedelta = 60,
+        upper: float | None = None, window: int = 100, season_s: float | str | timedelta = 0,
+        gap_s: float | str | timedelta = 0, key: str | Property = "topic",
+        time: str | Property = "", column: str = "", time_column: str = "", key_column: str = "",
+        ahead_s: float | str | timedelta = 60,
         method: Literal["auto", "trend", "last", "season"] = "auto", name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
@@ -605,7 +606,7 @@ class _SharedMethods:
     def outbox(
         self, /, file: StrPath = "", *, size_mib: float = 256,
         when_full: Literal["drop", "refuse"] = "drop", at_once: int = 1, attempts: int = 0,
-        timeout_s: float | timedelta = 300, name: str = "", id: str | None = None,
+        timeout_s: float | str | timedelta = 300, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -701,7 +702,7 @@ class _SharedMethods:
     def report(
         self, /, title: str = "", *, text: str = "", columns: int = 2, rows: int = 50,
         decimal: Literal[".", ","] = ".", pdf: bool = False, path: StrPath = "",
-        wait: float | timedelta = 30, name: str = "", id: str | None = None,
+        wait: float | str | timedelta = 30, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -797,8 +798,8 @@ class _SharedMethods:
         sample: str = "", output: Literal["rows", "dataframe", "arrow"] = "rows",
         read_only: bool = False, setup: str = "",
         transaction: Literal["message", "batch", "sequence"] = "message",
-        exactly_once: bool = False, batch_size: int = 100, wait_s: float | timedelta = 1,
-        max_rows: int = 100000, timeout_s: float | timedelta = 30,
+        exactly_once: bool = False, batch_size: int = 100, wait_s: float | str | timedelta = 1,
+        max_rows: int = 100000, timeout_s: float | str | timedelta = 30,
         sandbox: NodeRef | str | bool | Mapping[str, Any] = "",
         embeddings: NodeRef | str | bool | Mapping[str, Any] = "",
         model: NodeRef | str | bool | Mapping[str, Any] = "", tables: str = "", table: str = "",
@@ -975,13 +976,13 @@ class FlowMethods(_SharedMethods):
         self, /, url: str = "", *,
         login: Literal["none", "token", "key", "password", "client"] = "none", header: str = "",
         user: str = "", client: str = "", token_url: str = "", scopes: str = "",
-        timeout: float | timedelta = 60, attempts: int = 3, backoff: float | timedelta = 0.5,
-        repeat: bool = False, trips_after: int = 5, open_for: float | timedelta = 30,
-        largest: float = 16, tls: NodeRef | str | bool | Mapping[str, Any] = "",
-        trust_card: bool = False, push: bool = False, own_url: str = "",
-        look_every: float | timedelta = 30, secret: str | None = None, name: str = "",
-        id: str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        timeout: float | str | timedelta = 60, attempts: int = 3,
+        backoff: float | str | timedelta = 0.5, repeat: bool = False, trips_after: int = 5,
+        open_for: float | str | timedelta = 30, largest: float = 16,
+        tls: NodeRef | str | bool | Mapping[str, Any] = "", trust_card: bool = False,
+        push: bool = False, own_url: str = "", look_every: float | str | timedelta = 30,
+        secret: str | None = None, name: str = "", id: str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A remote agent that speaks A2A 1.0 or 0.3, for *a2a send* nodes and for an *agent*."""
     def call_node(
@@ -1012,7 +1013,7 @@ class FlowMethods(_SharedMethods):
         self, /, greeting: str = "How can I help?", *, page: str = "", api: str = "",
         api_per_minute: int = 120, stream: bool = True, images: bool = True,
         visitors_details: bool = True, visitors_answer: bool = True, most_characters: int = 20000,
-        timeout_s: float | timedelta = 600, file: StrPath = "",
+        timeout_s: float | str | timedelta = 600, file: StrPath = "",
         documents: Literal["auto", "always", "never"] = "auto", key: str | None = None,
         name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
@@ -1024,8 +1025,8 @@ class FlowMethods(_SharedMethods):
         headers: Mapping[str, str] | str | None = None,
         provider: Literal["compatible", "ollama", "lmstudio", "vllm", "llamacpp", "openai", "anthropic", "azure", "gemini", "bedrock", "openrouter", "other"] = "compatible",
         url: str = "", temperature: float | None = None, max_tokens: int = 0,
-        timeout_s: float | timedelta = 300, retries: int = 3, at_once: int = 4,
-        cache_s: float | timedelta = 0, input_price: float | None = None,
+        timeout_s: float | str | timedelta = 300, retries: int = 3, at_once: int = 4,
+        cache_s: float | str | timedelta = 0, input_price: float | None = None,
         output_price: float | None = None, budget: float = 0, budget_tokens: int = 0,
         budget_period: Literal["hour", "day", "month", "total"] = "day", region: str = "",
         api_version: str = "",
@@ -1063,11 +1064,12 @@ class FlowMethods(_SharedMethods):
         self, /, address: str = "", *,
         login: Literal["none", "token", "key", "password", "client"] = "none", header: str = "",
         user: str = "", client: str = "", token_url: str = "", scopes: str = "",
-        timeout: float | timedelta = 60, attempts: int = 3, backoff: float | timedelta = 0.5,
-        repeat: bool = False, trips_after: int = 5, open_for: float | timedelta = 30,
-        largest: float = 16, tls: NodeRef | str | bool | Mapping[str, Any] = "",
-        secret: str | None = None, name: str = "", id: str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        timeout: float | str | timedelta = 60, attempts: int = 3,
+        backoff: float | str | timedelta = 0.5, repeat: bool = False, trips_after: int = 5,
+        open_for: float | str | timedelta = 30, largest: float = 16,
+        tls: NodeRef | str | bool | Mapping[str, Any] = "", secret: str | None = None,
+        name: str = "", id: str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """The address, credentials, timeouts and retries of a service that *call* nodes use."""
     def global_config(
@@ -1164,9 +1166,10 @@ class FlowMethods(_SharedMethods):
         self, /, url: str = "", *,
         login: Literal["none", "token", "key", "password", "client", "person"] = "none",
         header: str = "", user: str = "", client: str = "", token_url: str = "", scopes: str = "",
-        timeout: float | timedelta = 60, attempts: int = 3, backoff: float | timedelta = 0.5,
-        repeat: bool = False, trips_after: int = 5, open_for: float | timedelta = 30,
-        largest: float = 16, tls: NodeRef | str | bool | Mapping[str, Any] = "", command: str = "",
+        timeout: float | str | timedelta = 60, attempts: int = 3,
+        backoff: float | str | timedelta = 0.5, repeat: bool = False, trips_after: int = 5,
+        open_for: float | str | timedelta = 30, largest: float = 16,
+        tls: NodeRef | str | bool | Mapping[str, Any] = "", command: str = "",
         variables: Mapping[str, str] | None = None, folder: StrPath = "", issuer: str = "",
         own_url: str = "", prefix: str = "", trust_hints: bool = True, secret: str | None = None,
         name: str = "", id: str | None = None, raw: Mapping[str, Any] | None = None,
@@ -1204,14 +1207,14 @@ class FlowMethods(_SharedMethods):
     def offered_prompt(
         self, /, description: str = "", *,
         parameters: str | Sequence[str | PropertyRow] | None = None,
-        timeout_s: float | timedelta = 60, name: str = "", id: str | None = None,
+        timeout_s: float | str | timedelta = 60, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """A prompt that users can select in an MCP client that is connected to an *offer*."""
     def offered_resource(
         self, /, uri: str = "flow://resource", *, description: str = "", media_type: str = "",
-        timeout_s: float | timedelta = 60, name: str = "", id: str | None = None,
+        timeout_s: float | str | timedelta = 60, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
@@ -1226,8 +1229,8 @@ class FlowMethods(_SharedMethods):
         self, /, *, scope: Literal["flow", "nodes"] = "flow", network: str | Sequence[str] = "",
         read: str | Sequence[str] = "", write: str | Sequence[str] = "",
         nodes: str | Sequence[str] = "", variables: str | Sequence[str] = "",
-        time_s: float | timedelta = 30, cpu_s: float | timedelta = 10, memory_mib: int = 512,
-        output_mib: int = 64, scratch_mib: int = 64,
+        time_s: float | str | timedelta = 30, cpu_s: float | str | timedelta = 10,
+        memory_mib: int = 512, output_mib: int = 64, scratch_mib: int = 64,
         least_level: Literal["process", "kernel", "namespaces"] = "process", name: str = "",
         id: str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None,
@@ -1263,7 +1266,7 @@ class FlowMethods(_SharedMethods):
         self, /, description: str = "", *,
         parameters: str | Sequence[str | PropertyRow] | None = None,
         effect: Literal["reads", "changes", "asks"] = "changes", untrusted: bool = False,
-        timeout_s: float | timedelta = 60, any_payload: bool = False,
+        timeout_s: float | str | timedelta = 60, any_payload: bool = False,
         json_schema: str | Mapping[str, Any] | Sequence[Any] = "", name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,

@@ -1,6 +1,7 @@
 """A duration is written the same way in commands, settings, Python arguments and REST fields."""
 
 from datetime import datetime, timedelta
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,10 +11,11 @@ from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.job import trigger_of
 from vgd_kernel.features.mesh.reading import seconds_of
+from vgd_kernel.features.monitoring.cli import top
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.periods import period
 from vgd_kernel.model.times import parse_duration
-from vgd_kernel.settings import read_settings
+from vgd_kernel.settings import Settings, read_settings
 
 NOW = datetime.fromisoformat("2026-03-10 12:00")
 
@@ -23,7 +25,8 @@ def option(name, *words):
 
 
 @pytest.mark.parametrize("text", ["1h30m", "1.5h", "90min", "90 minutes", "1H 30m", "5400000ms"])
-def test_every_surface_accepts_every_spelling(text, tmp_path):
+def test_every_surface_accepts_every_spelling(text, tmp_path, monkeypatch):
+    monkeypatch.setattr(top, "time", SimpleNamespace(time=lambda: 10_000))
     plan = JobPlan(target="a", timeout_s=text, trigger={"kind": "interval", "every_s": text})
     found = [
         option("every", "job", "add", "a.ipynb", "--every", text),
@@ -37,9 +40,21 @@ def test_every_surface_accepts_every_spelling(text, tmp_path):
         RolloutPlan(strategy="judged", duration_s=text).duration_s,
         trigger_of(text, "")["every_s"],
         10_000 - seconds_of(text, 10_000),
+        10_000 - option("at", "top", "--at", text),
+        Flow().cache(ttl_s=text).entry["ttl_s"],
+        Flow().sql("select 1").configure(timeout_s=text).entry["timeout_s"],
     ]
     assert found == [5400] * len(found)
     assert period(text, NOW) == (NOW - timedelta(minutes=90), NOW)
+
+
+def test_every_duration_setting_accepts_a_unit(tmp_path):
+    for table in Settings.model_fields.values():
+        for name, field in table.annotation.model_fields.items():
+            if name.endswith(("_s", "_days")):
+                value, unit = field.default or 1, name.rpartition("_")[2]
+                settings = read_settings(tmp_path, {f"VGD_{name.upper()}": f"{value}{unit}"})
+                assert settings.value(name) == value
 
 
 def test_a_bare_number_is_in_the_unit_of_its_option():

@@ -59,6 +59,11 @@ def parse_duration(text: str, unit: str = "s", *, allow_bare: bool = True) -> fl
     )
 
 
+def parse_ago(text: str) -> float:
+    """Return the seconds in ``10m``, ``-10m`` or ``10m ago``; see `parse_duration`."""
+    return parse_duration(text.lower().removeprefix("-").removesuffix(" ago"), allow_bare=False)
+
+
 def to_number(value: Any, unit: str = "s") -> Any:
     """Convert a duration string or a `timedelta` to a number of ``unit``; return others unchanged.
 
@@ -137,6 +142,6 @@ def zone_name(zone: tzinfo) -> str:
 
 __all__ = (
     "UNITS_S", "Days", "Duration", "Hours", "OptionalDays", "OptionalSeconds", "Seconds",
-    "WholeSeconds", "exact_duration", "format_duration", "parse_duration", "to_number",
-    "to_seconds", "zone_name",
+    "WholeSeconds", "exact_duration", "format_duration", "parse_ago", "parse_duration",
+    "to_number", "to_seconds", "zone_name",
 )  # fmt: skip

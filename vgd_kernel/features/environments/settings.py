@@ -6,6 +6,8 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
+from vgd_kernel.model.times import Days
+
 
 class EnvironmentSettings(BaseModel):
     """Which Python packages flows can install, and from where."""
@@ -21,7 +23,7 @@ class EnvironmentSettings(BaseModel):
     package_index: str = ""
     """URL of the Python package index, or the absolute path of a folder of wheels. By default, the
     server uses uv's configuration, and a worker gets packages from its server."""
-    package_keep_days: float = Field(default=14, ge=1)
+    package_keep_days: Days = Field(default=14, ge=1)
     """Days after which an unused Python environment is deleted."""
 
     @field_validator("package_allow", mode="before")

@@ -9,7 +9,7 @@ from datetime import datetime, time, timedelta
 
 from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.times import parse_duration
+from vgd_kernel.model.times import parse_ago
 
 Moment = str | float | datetime | timedelta
 
@@ -34,8 +34,7 @@ def seconds_of(moment: Moment, now_s: float) -> float:
         return moment.timestamp()
     text = str(moment).strip()
     with contextlib.suppress(ValueError):
-        ago = text.lower().removeprefix("-").removesuffix(" ago")
-        return now_s - parse_duration(ago, allow_bare=False)
+        return now_s - parse_ago(text)
     try:
         if re.fullmatch(r"\d{9,}(\.\d*)?", text) and math.isfinite(float(text)):
             return float(text)

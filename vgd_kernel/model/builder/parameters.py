@@ -30,6 +30,7 @@ from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import NumberText, PathText
 from vgd_kernel.model.function_node import FunctionNode
 from vgd_kernel.model.node import Node
+from vgd_kernel.model.times import to_number
 
 Fields = Mapping[str, Any]
 
@@ -264,6 +265,9 @@ def _of_field(key: str, name: str, info: FieldInfo, hint: Fields, sugar: Sugar) 
             return parameter(annotation, lambda value: store(_numbered_choice(value, labels)), read)
         if not is_time:
             return parameter(annotation, store, read)
+        if not is_number_text and kind is not int:  # the flow gets a number, which its form needs
+            annotation += " | str | timedelta"
+            return parameter(annotation, lambda value: plain(to_number(value)))
         return parameter(f"{annotation} | timedelta", lambda value: store(seconds(value)), read)
     if kind is str:
         if hint.get("language") == "python":

@@ -9,12 +9,14 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from datetime import datetime
 from typing import Any
 
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.terminal import visible
 from vgd_kernel.model.errors import ServerError
+from vgd_kernel.model.times import parse_ago
 
 NAME = "top"
 HELP = "show live health and metrics for every flow"
@@ -46,18 +48,20 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--at",
         type=moment,
         metavar="TIME",
-        help="show the state at a past time: 14:05 or 2026-12-24T14:05",
+        help="show the state at a past time: 10m (ago), 14:05 or 2026-12-24T14:05",
     )
 
 
 def moment(text: str) -> float:
-    """Return a local time, today's unless it has a date, in seconds since 1970."""
+    """Return a duration ago or a local time, today's unless it has a date, as a timestamp."""
+    with suppress(ValueError):
+        return time.time() - parse_ago(text)
     day = "" if "-" in text[:5] else f"{datetime.now().astimezone():%Y-%m-%d}T"
     padded = f"0{text}" if text[1:2] == ":" else text
     try:
         return datetime.fromisoformat(day + padded).timestamp()
     except ValueError:
-        expected = "use a time such as 14:05 or 2026-12-24T14:05"
+        expected = "use a time such as 10m (ago), 14:05 or 2026-12-24T14:05"
         raise argparse.ArgumentTypeError(f"invalid time {text!r}: {expected}") from None
 
 
