@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from vgd_kernel.equipment import sandbox_site
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.settings import (
     Settings,
@@ -31,7 +32,9 @@ def test_the_environment_wins_over_the_file(tmp_path):
     [
         ({"VGD_WORKERS": "many"}, "", "VGD_WORKERS"),
         ({"VGD_SILENT_AFTER_S": "0"}, "", "cluster.silent_after_s"),
-        ({}, "[cluster]\nwrokers = 2\n", "wrokers"),
+        ({}, "[cluster]\nwrokers = 2\n", "Unknown setting cluster.wrokers in .*vgd.toml"),
+        ({}, "[censor]\na = 2\n", r"Unknown table \[censor\] in .*vgd.toml.* cluster, context"),
+        ({}, "workers = 2\n", "Unknown setting workers .* go in the tables"),
         ({}, "[cluster\n", "vgd.toml"),
     ],
 )
@@ -39,6 +42,46 @@ def test_what_cannot_be_read_is_named(tmp_path, environment, text, named):
     (tmp_path / "vgd.toml").write_text(text)
     with pytest.raises(PlatformError, match=named):
         read_settings(tmp_path, environment)
+
+
+SERVER_FILE = """
+store.state_dir = "state"
+flows = {code_network = false, heavy_workers = 1, file_working_directory = "data"}
+network = {http_static = "public", http_node_cors = {origin = "*"}, http_port = 1}
+nodejs = {node = "bin/node", palette_dir = "palette"}
+schedule.mail_server = "smtp://a:b@mail.example"
+secrets = {secret_folders = "keys", vault_address = "https://a.example", vault_token_file = "token"}
+context.context_stores = {default = "disk", disk = {module = "sqlite", config = {dir = "values"}}}
+"""
+
+
+def test_a_job_reads_the_file_of_its_folder_over_that_of_its_server(tmp_path, monkeypatch):
+    (tmp_path / "vgd.toml").write_text(SERVER_FILE)
+    (sub := tmp_path / "sub").mkdir()
+    variables = {"VGD_SERVER_FOLDER": str(tmp_path), "VGD_HTTP_PORT": "3"}
+    server, job = read_settings(tmp_path, variables), read_settings(sub, variables)
+    assert (job.flows, job.network, job.schedule) == (server.flows, server.network, server.schedule)
+    assert job.context.context_stores["disk"].dir == tmp_path / "values"
+    assert job.nodejs.palette_dir == tmp_path / "palette"
+    assert job.nodejs.node == str(tmp_path / "bin/node")
+    assert job.secrets.secret_folders == str(tmp_path / "keys")
+
+    (sub / "vgd.toml").write_text("""
+        flows.heavy_workers = 2
+        network = {http_static = "own", http_port = 2}
+        secrets.vault_address = "https://b.example"
+        context.context_stores = {fast = "memory"}
+    """)
+    job = read_settings(sub, variables)
+    assert (job.flows.code_network, job.flows.heavy_workers, job.network.http_port) == (False, 2, 3)
+    assert job.network.http_static[0].path == sub / "own"
+    assert (job.secrets.vault_token_file, job.context.default_store) == (None, "")
+
+    # It keeps the state of its folder's notebooks, and a sandbox protects the server's too.
+    monkeypatch.setenv("VGD_SERVER_FOLDER", str(tmp_path))
+    monkeypatch.delenv("VGD_STATE_DIR", raising=False)
+    assert job.store.state_dir is None
+    assert str(tmp_path / "state") in sandbox_site(job).protected
 
 
 def test_each_server_folder_has_a_state_of_its_own(tmp_path, monkeypatch):

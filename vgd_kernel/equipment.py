@@ -37,6 +37,7 @@ from vgd_kernel.settings import (
     ports_folder,
     read_settings,
     secrets_folder,
+    server_state_dir,
     user_state_folder,
     whole_environment,
 )
@@ -86,6 +87,7 @@ def sandbox_site(settings: Settings) -> SandboxSite:
         secrets_folder(settings).parent,
         identity_folder(settings),
         palette_folder(settings),
+        *filter(None, [server_state_dir()]),
     )
     return SandboxSite(listed(settings.sandbox.sandbox_homes), tuple(map(str, state)))
 

@@ -1,7 +1,8 @@
 """All settings: the services' own models put together, read from ``vgd.toml`` and ``VGD_*``.
 
 A setting ``NAME`` of any service is the variable ``VGD_NAME`` and, in the table of its service,
-the key ``name`` of ``vgd.toml`` in the server's folder; the environment wins.
+the key ``name`` of ``vgd.toml`` in the server's folder; the environment wins. A job reads the
+file of its own folder over that of its server.
 """
 
 from __future__ import annotations
@@ -16,7 +17,8 @@ from typing import TYPE_CHECKING, Any, TypeVar, get_args
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, ValidationError, create_model
 
 from vgd_kernel._moved_modules import keep_moved_names
-from vgd_kernel.feature import parts
+from vgd_kernel.feature import parts, unique
+from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import PlatformError, wanted
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
@@ -33,6 +35,7 @@ from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.system.host import reload_time_zone, state_home
 
 FILE = "vgd.toml"
+SERVER_FOLDER_VARIABLE = "VGD_SERVER_FOLDER"
 
 PROCESS_VARIABLES = {
     "VGD_SERVER_URL": (
@@ -40,6 +43,7 @@ PROCESS_VARIABLES = {
         "automatically in processes that a server started."
     ),
     "VGD_SERVER_TOKEN": "API token for that server.",
+    SERVER_FOLDER_VARIABLE: "Folder whose `vgd.toml` a job's run inherits. Set by the job.",
     "VGD_WRITTEN": "File that lists the files that a job's run writes. Set by file-triggered jobs.",
     "VGD_RETRY_OF": "ID of the run that a retry from a node continues. Set by the job.",
     "VGD_RUN_FOLDER": "Folder of a job's run, for its notebook's output files. Set by the job.",
@@ -56,12 +60,23 @@ _SECRET_PREFIXES = (
     "VGD_ASSISTANT_KEY",
 )  # fmt: skip
 
+_REPLACES = {
+    "context_stores": "default_store",
+    "vault_address": "vault_",
+    "mail_server": "mail_",
+    "assistant_model": "assistant_",
+}
+"""A job's own file that has one of these keys inherits no key with that prefix.
+
+For example, the login for the server's Vault must not be sent to another one.
+"""
 
 TableT = TypeVar("TableT", bound=BaseModel)
 
 _FEATURE_TABLES: dict[type[BaseModel], str] = {
     model: name for part in parts("settings") for name, model in part.TABLES.items()
 }
+unique("settings table", ((name, model.__module__) for model, name in _FEATURE_TABLES.items()))
 
 if TYPE_CHECKING:
     _FeatureSettings = BaseModel
@@ -141,6 +156,46 @@ def read_settings(root: Path, environment: Mapping[str, str] | None = None) -> S
     """
     environment = os.environ if environment is None else environment
     data = _read_file(root / FILE)
+    server = environment.get(SERVER_FOLDER_VARIABLE)
+    if server and Path(server) != root.resolve():
+        for table, values in _server_values(Path(server), environment).items():
+            # The store is the one that the notebooks of the job's folder put secrets and models in.
+            if table != "store" and isinstance(own := data.get(table, {}), dict):
+                replaced = tuple(_REPLACES[key] for key in own.keys() & _REPLACES.keys())
+                data[table] = {k: v for k, v in values.items() if not k.startswith(replaced)} | own
+    return _with_variables(data, root, environment)
+
+
+def server_state_dir() -> Path | None:
+    """Return the state folder that the server has set, if this process runs one of its jobs."""
+    server = os.environ.get(SERVER_FOLDER_VARIABLE)
+    values = _server_values(Path(server), os.environ) if server else {}
+    folder: Path | None = values.get("store", {}).get("state_dir")
+    return folder and folder.resolve()
+
+
+def _server_values(folder: Path, environment: Mapping[str, str]) -> dict[str, Any]:
+    """Return what is set in a folder, with paths that mean the same in any working directory."""
+
+    def anchored(key: str, value: Any) -> Any:
+        match key, value:
+            case _, dict():
+                return {name: anchored(name, each) for name, each in value.items()}
+            case _, tuple() | list():
+                return [anchored(key, each) for each in value]
+            case _, Path() if key != "file_working_directory":  # that one starts at each flow
+                return folder / value.expanduser()
+            case "secret_folders", str():
+                return [str(folder / each) for each in listed(value)]
+            case "node", str() if Path(value).name != value:  # a bare name is found on PATH
+                return str(folder / Path(value).expanduser())
+        return value
+
+    settings = _with_variables(_read_file(folder / FILE), folder, environment)
+    return dict(anchored("", settings.model_dump(exclude_unset=True)))
+
+
+def _with_variables(data: dict[str, Any], root: Path, environment: Mapping[str, str]) -> Settings:
     for table, section in Settings.model_fields.items():
         model = section.annotation
         assert isinstance(model, type)
@@ -158,12 +213,20 @@ def _validated(data: Mapping[str, Any], folder: Path = Path()) -> Settings:
     except ValidationError as error:
         first = error.errors(include_url=False)[0]
         where = ".".join(str(part) for part in first["loc"])
+        if first["type"] == "extra_forbidden" and len(first["loc"]) <= 2:  # only a file has these
+            is_table = len(first["loc"]) == 1 and isinstance(first["input"], dict)
+            unknown = f"table [{where}]" if is_table else f"setting {where}"
+            tables = f" Settings go in the tables {', '.join(sorted(Settings.model_fields))}."
+            raise PlatformError(
+                f"Unknown {unknown} in {folder / FILE}. Correct or remove it."
+                + (tables if len(first["loc"]) == 1 else "")
+            ) from None
         name = f"VGD_{str(first['loc'][:2][-1]).upper()}"
         value = "" if "pass" in where or "_auth" in where else f" {first.get('input')!r}"
         raise PlatformError(
             f"Invalid value{value} for the setting {where}: expected "
             f"{wanted(first)}. Correct it on the command line, in the variable {name} or in "
-            f"{FILE}."
+            f"{folder / FILE}."
         ) from None
 
 
@@ -297,6 +360,7 @@ keep_moved_names(__name__)
 __all__ = (
     "FILE",
     "PROCESS_VARIABLES",
+    "SERVER_FOLDER_VARIABLE",
     "Settings",
     "change_environment",
     "drop_secret_variables",
@@ -310,6 +374,7 @@ __all__ = (
     "secret_variables",
     "secrets_folder",
     "security_folder",
+    "server_state_dir",
     "state_folder",
     "tables_file",
     "user_state_folder",

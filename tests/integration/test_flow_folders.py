@@ -22,6 +22,11 @@ CODE = """
 import pandas as pd, own_code
 return {"payload": [msg["payload"]["place"][0], pd.read_csv("t.csv")["place"][0], own_code.PLACE]}
 """
+SETTINGS = """
+import pathlib, vgd_kernel.settings
+flows = vgd_kernel.settings.read_settings(pathlib.Path.cwd()).flows
+return {"payload": [flows.code_files, flows.heavy_workers]}
+"""
 FLOW = [
     {"id": "tab", "type": "tab"},
     {"id": "go", "type": "inject", "z": "tab", "wires": [["read"]]},
@@ -70,6 +75,7 @@ def test_runs_from_another_folder_use_the_files_of_the_flow(project, monkeypatch
 
 
 def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts(project):
+    (project / "vgd.toml").write_text("flows = {code_files = false, heavy_workers = 3}")
     with always_up(project) as server, Client(server.api.removesuffix("vgd/api"), TOKEN) as client:
         ask = partial(answer, client)
         vgd(project / "sales", "deploy", "sales.flow.json", "--wait", str(PATIENCE_S))
@@ -86,6 +92,14 @@ def test_deployments_on_one_worker_keep_their_folders_through_moves_and_restarts
         assert [note.count("folder has changed from") for note in notes] == [1, 0]
         with pytest.raises(ServerError, match="does not exist on the server"):
             client.deploy("stock", FLOW, folder="typo")
+
+        # A job has the server's settings under those of its folder.
+        (project / "stock/vgd.toml").write_text("flows.heavy_workers = 2")
+        job_flow = [each | {"code": SETTINGS} if "code" in each else each for each in FLOW]
+        (project / "stock/job.flow.json").write_text(json.dumps(job_flow))
+        job = client.create_job("stock/job.flow.json")["id"]
+        run = client.wait_run(job, client.run_job(job)["id"], timeout_s=PATIENCE_S)
+        assert (run["error"], run["results"]) == ("", {"out": [False, 2]})
 
         (project / "sales" / "own_code.py").write_text("PLACE = 'changed'")
         client.deploy("sales", FLOW)

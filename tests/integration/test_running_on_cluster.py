@@ -37,6 +37,8 @@ finally:
     vgd.output("cleaned").write_text(env("VGD_DUE_TIME") or "")
 vgd.result("parent", os.getppid())
 vgd.result("server", os.environ["VGD_SERVER_URL"])
+from vgd_kernel.settings import Path, read_settings
+assert read_settings(Path.cwd()).flows.heavy_workers == 3, "the worker's file applies"
 assert not env("fail"), "as it was told"
 """
 FLOW: list[dict[str, Any]] = [
@@ -57,6 +59,7 @@ async def test_a_run_goes_to_a_worker_with_its_labels(
 ) -> None:
     """1. it runs there; 2. what it left comes back from afar; 3. it is watched and cancelled."""
     monkeypatch.setattr(cluster_tasks, "PATIENCE_S", PATIENCE_S)  # until the worker has started
+    (tmp_path / "vgd.toml").write_text("flows.heavy_workers = 3")
     processes.scheduler(port)
     worker = processes.worker(port, "lab-1", "--label", "site=lab")
 

@@ -58,9 +58,14 @@ def results_of(serverapp, job):
 async def test_notebooks_and_flows_run_with_the_types_that_they_declare(
     jp_serverapp, jp_root_dir, finished
 ):
+    (jp_root_dir / "vgd.toml").write_text("flows.heavy_workers = 3")
     cells = [
         nbformat.v4.new_code_cell("rows = 2", metadata={"tags": ["parameters"]}),
         nbformat.v4.new_code_cell("import vgd_kernel; vgd_kernel.result('twice', rows * 2)"),
+        nbformat.v4.new_code_cell(
+            "import pathlib, vgd_kernel.settings as settings\n"
+            "assert settings.read_settings(pathlib.Path.cwd()).flows.heavy_workers == 3"
+        ),
     ]
     notebook = nbformat.v4.new_notebook(cells=cells)
     notebook.metadata.update(

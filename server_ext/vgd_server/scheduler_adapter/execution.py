@@ -21,7 +21,7 @@ from vgd_kernel.features.jobs.running.folder import LOG
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.features.jobs.running.targets import read_parameters
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.settings import whole_environment
+from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
 
 
 class VGDExecution(ExecutionManager):  # type: ignore[misc]  # jupyter_scheduler has no types
@@ -36,7 +36,8 @@ class VGDExecution(ExecutionManager):  # type: ignore[misc]  # jupyter_scheduler
         job = self.model
         target = Path(self.staging_paths["input"])
         folder = target.with_name("run")
-        runner = Runner(FLOW_COMMAND, whole_environment())
+        root = Path(self.root_dir).expanduser().resolve()
+        runner = Runner(FLOW_COMMAND, {**whole_environment(), SERVER_FOLDER_VARIABLE: str(root)})
         outcome = Outcome(output=folder / target.name if target.suffix == ".ipynb" else None)
         try:
             outcome = asyncio.run(

@@ -38,6 +38,8 @@ def settings() -> str:
         "Set a key in its section of `vgd.toml` in the server's folder, or set its environment "
         "variable, which takes precedence. A key that ends in `_s` or `_days` accepts a number of "
         "seconds or days, or a duration such as `1h30m`.",
+        "Deployments and jobs use the server's file, and a file in a job's folder overrides it. "
+        "Interactive notebooks and commands use only the file in their working directory.",
     ]
     for name, section in Settings.model_fields.items():
         model: Any = section.annotation

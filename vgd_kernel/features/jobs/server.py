@@ -20,7 +20,7 @@ from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.settings import identity_folder, whole_environment
+from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, identity_folder, whole_environment
 
 CLUSTER_START_S = 30.0
 """Longest wait for the scheduler of the own cluster; it takes a second on an idle machine."""
@@ -32,9 +32,13 @@ def setup(platform: Platform) -> Hooks:
     own = settings[ScheduleSettings]
     client = settings.cluster.client_identity or identity_folder(settings)
     environment = {**platform.notebook_environment, **settings.sandbox.for_jobs()}
+    local = {
+        KERNEL_START_VARIABLE: str(own.kernel_start_s),
+        SERVER_FOLDER_VARIABLE: str(platform.root),
+    }
     runner = Runner(
         FLOW_COMMAND,
-        {**whole_environment(), KERNEL_START_VARIABLE: str(own.kernel_start_s), **environment},
+        {**whole_environment(), **local, **environment},
         ClusterRuns(
             partial(_dask_scheduler, deployments),
             client,

@@ -24,7 +24,7 @@ from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.run_record import read_record
-from vgd_kernel.settings import whole_environment
+from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
 
 LOOK_S = 0.5
 """A cancelled run is ended after so long: Dask does not interrupt what a task does."""
@@ -33,7 +33,8 @@ LOOK_S = 0.5
 @pickled_as("vgd_kernel.app")
 def deliver_here(order: Order) -> Delivery:
     """Carry out the run of a job for a server; called on a worker of its Dask cluster."""
-    return deliver(order, Runner(FLOW_COMMAND, {**whole_environment(), **order.environment}))
+    local = {SERVER_FOLDER_VARIABLE: str(Path.cwd())}  # the worker's settings, as for deployments
+    return deliver(order, Runner(FLOW_COMMAND, whole_environment() | local | order.environment))
 
 
 def deliver(order: Order, runner: JobRunner) -> Delivery:
