@@ -57,7 +57,10 @@ def test_every_field_that_sounds_like_a_path_is_listed():
         for name, info in cls.model_fields.items()
         if re.search(r"(?i)path|file|folder|director", f"{name} {info.title} {info.description}")
     }
-    assert fields == PATH_FIELDS.keys() | OTHER_FIELDS, "pass new paths through `file_locator`"
+    assert fields == PATH_FIELDS.keys() | OTHER_FIELDS, (
+        "Add each new field to a list in this file: to PATH_FIELDS if it names a file, which the "
+        "node must resolve with `file_locator`, and otherwise to OTHER_FIELDS."
+    )
 
 
 def test_every_path_field_has_a_browse_button():

@@ -668,3 +668,9 @@ def test_a_surplus_message_is_no_error() -> None:
 def test_a_schedule_for_a_date_asks_for_the_time() -> None:
     with pytest.raises(FlowError, match=r"datetime\(2030, 1, 2, 6, 0\)"):
         trigger_of(datetime.date(2030, 1, 2), "")
+
+
+def test_file_in_reads_text_but_add_follows_node_red_for_a_missing_format():
+    flow = Flow()
+    assert flow.file_in("a.txt").entry["format"] == "utf8"
+    assert flow.add("file in", filename="a.txt").entry["format"] == ""

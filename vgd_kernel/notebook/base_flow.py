@@ -301,7 +301,8 @@ class BaseFlow(FlowDocument):
             x: The horizontal center on the canvas, in pixels. Defaults to a free position.
             y: The vertical center on the canvas, in pixels.
             config: The node's fields, named as in the flow file. You can pass a node instead of its
-                ID.
+                ID. An omitted field can mean what a missing key means to Node-RED: ``"file in"``
+                sends a buffer unless you pass ``format="utf8"``.
 
         Raises:
             UnknownNodeError: The node type does not exist.
