@@ -60,10 +60,8 @@ _SECRET_PREFIXES = (
     "VGD_ASSISTANT_KEY",
 )  # fmt: skip
 
-_DATA_LOCATIONS = (
-    "state_dir", "context_stores", "default_store", "file_working_directory", "palette_dir",
-)  # fmt: skip
-"""A job does not inherit these: its data stays where the notebooks of its folder have it."""
+_DATA_LOCATIONS = ("context_stores", "default_store", "file_working_directory", "palette_dir")
+"""A job inherits neither these nor ``[store]``: it has the data of the notebooks in its folder."""
 
 _REPLACES = {
     "vault_address": "vault_",
@@ -163,7 +161,7 @@ def read_settings(root: Path, environment: Mapping[str, str] | None = None) -> S
     server = environment.get(SERVER_FOLDER_VARIABLE)
     if server and Path(server) != root.resolve():
         for table, values in _server_values(Path(server), environment).items():
-            if isinstance(own := data.get(table, {}), dict):
+            if table != "store" and isinstance(own := data.get(table, {}), dict):
                 replaced = tuple(_REPLACES[key] for key in own.keys() & _REPLACES.keys())
                 replaced += _DATA_LOCATIONS
                 data[table] = {k: v for k, v in values.items() if not k.startswith(replaced)} | own
