@@ -27,6 +27,12 @@ from vgd_kernel.features.sql.model import (
 )
 from vgd_kernel.features.sql.results import Fetched, plain
 from vgd_kernel.features.sql.statements import Statement
+from vgd_kernel.features.sql.time_order import (
+    COLLATE,
+    COLLATION,
+    collate_spaced_times,
+    compare_times,
+)
 from vgd_kernel.features.sql.zones import LOCAL_TIME, as_written, local_time, with_local_times
 from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import FlowError
@@ -47,6 +53,9 @@ _COLUMNS = r"""SELECT t.name, c.name, c.type FROM pragma_table_list t, pragma_ta
         SELECT 1 FROM pragma_table_list v
         WHERE v.type = 'virtual' AND t.name GLOB v.name || '_vector_chunks[0-9]*')
     ORDER BY t.name, c.cid"""
+_TIME_COLUMNS = """SELECT t.schema, t.name, c.name
+    FROM pragma_table_list t, pragma_table_info(t.name, t.schema) c
+    WHERE t.type = 'table' AND (c.type LIKE 'TIMESTAMP%' OR c.type LIKE 'DATETIME')"""
 
 
 class SqliteDriver:
@@ -84,7 +93,7 @@ class SqliteDriver:
         connection.create_scalar_function("complete", partial(_for_one, functions.complete), 1)
         connection.create_scalar_function("similar", partial(_for_one, functions.similar), 2)
         connection.create_scalar_function(LOCAL_TIME, lambda *t: local_time(t[0], self._zone), 1)
-        connection.create_collation("vgd_time", _compare_times)
+        connection.create_collation(COLLATION, compare_times)
         connection.set_progress_handler(self._is_late, STEPS_PER_LOOK)
         if database.is_confined or database.read_only:
             connection.authorizer = self._authorize
@@ -112,8 +121,9 @@ class SqliteDriver:
         cursor = connection.cursor()
         cursor.exec_trace = self._note_columns  # without rows they cannot be asked for afterwards
         text = statement.text
-        if self._zone and (statement.verb not in ("create", "alter") or _COPIES.match(text)):
-            text = with_local_times(text)  # never in a schema, which other programs read too
+        if statement.verb not in ("create", "alter") or _COPIES.match(text):
+            # never in a schema, which other programs read too
+            text = self._comparing_times(with_local_times(text) if self._zone else text, values)
         try:
             cursor.execute(unshadowed(connection, text), list(map(_bound, values)))
             rows = list(islice(cursor, most))
@@ -123,6 +133,18 @@ class SqliteDriver:
         return Fetched(
             self._names, rows, connection.changes() if has_changed else 0, declared=self._declared
         )
+
+    def _comparing_times(self, sql: str, values: Sequence[Any]) -> str:
+        """Add the collation only if a stored column needs it, because no index can then be used."""
+        if (collated := collate_spaced_times(sql, values)) == sql:
+            return sql
+        for names in self._connection.execute(_TIME_COLUMNS).fetchall():
+            if re.search(rf"(?i)(?<!\w){re.escape(names[2])}(?!\w)", sql):
+                schema, table, column = map(quoted, names)
+                first = f"SELECT {column} FROM {schema}.{table} WHERE {column} NOT NULL LIMIT 1"  # noqa: S608 - quoted
+                if str(self._connection.execute(first).get)[10:11] == "T":
+                    return collated
+        return sql
 
     def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int:
         """See `Driver`."""
@@ -134,7 +156,8 @@ class SqliteDriver:
                 yield list(map(_bound, row))
                 changed += connection.changes()  # the total would include those of triggers
 
-        connection.executemany(unshadowed(connection, statement.text), counted())
+        text = self._comparing_times(statement.text, rows[0] if rows else ())
+        connection.executemany(unshadowed(connection, text), counted())
         return changed
 
     def has_table(self, name: str) -> bool:
@@ -145,7 +168,7 @@ class SqliteDriver:
     def load(self, table: Incoming) -> None:
         """See `Driver`."""
         columns = {
-            name: type + " COLLATE vgd_time" * (type in ("DATE", "TIMESTAMP"))
+            name: type + COLLATE * (type in ("DATE", "TIMESTAMP", "TIMESTAMPTZ"))
             for name, type in table.columns.items()
         }
         with self._unsealed():
@@ -243,7 +266,8 @@ class SqliteDriver:
 
     def _note_columns(self, cursor: apsw.Cursor, sql: str, values: Any) -> bool:
         self._names = [
-            as_written(name).replace(ALIAS, "distance") for name, _ in cursor.get_description()
+            as_written(name).replace(ALIAS, "distance").replace(COLLATE, "")
+            for name, _ in cursor.get_description()
         ]
         self._declared = [type or "" for _, type in cursor.get_description()]
         return True
@@ -261,14 +285,6 @@ class SqliteDriver:
         else:
             return apsw.SQLITE_OK
         return apsw.SQLITE_DENY
-
-
-def _compare_times(first: str, second: str) -> int:
-    """Compare ISO times, so that 2024-01-31 and 2024-01-31 00:00 equal 2024-01-31T00:00:00."""
-    midnight = "0000-00-00T00:00:00"
-    first = first.replace(" ", "T") + midnight[len(first) :]
-    second = second.replace(" ", "T") + midnight[len(second) :]
-    return (first > second) - (first < second)
 
 
 def _for_one(function: Callable[..., list[Any]], *values: Any) -> Any:

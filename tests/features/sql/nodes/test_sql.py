@@ -488,6 +488,29 @@ def test_incoming_days_zones_and_durations_keep_their_meaning(desk):
         assert found.to_csv() == table.head(1).to_csv()
 
 
+@pytest.mark.parametrize("zone", [None, "UTC", "Asia/Tokyo"])
+def test_times_are_compared_with_text_as_times(desk, zone):
+    times = pd.date_range("2024-01-15 08:00", periods=3, freq="5h", tz=zone)
+    table = pd.DataFrame({"n": [8, 13, 18], "t": times})
+    desk.rows("", table.assign(t=times.tz_localize(None)), table=f"{desk.table}t")
+    tests = {
+        "t > '2024-01-15 13:00:00'": 18,
+        "'2024-01-15 13:00' = t": 13,
+        "t BETWEEN '2024-01-15 07:00:00' AND '2024-01-15 13:00:00.000'": 21,
+    }
+    for source in ("payload", "@t"):
+        sums = ", ".join(f"(SELECT sum(n) FROM {source} WHERE {x}) a{tests[x]}" for x in tests)
+        assert [*desk.rows(f"SELECT {sums}", table)[0].values()] == [*tests.values()]
+    query, values = "SELECT n FROM @t WHERE n > :n AND t < :t", {"n": 0, "t": "2024-01-15 13:00:00"}
+    assert desk.rows(query, values) == [{"n": 8}]
+
+
+def test_the_hour_that_repeats_in_autumn_keeps_its_order(desk):
+    times = pd.date_range("2024-10-27 01:30", periods=5, freq="30min", tz="Europe/Berlin")
+    found = desk.rows("SELECT n FROM payload ORDER BY t", pd.DataFrame({"n": range(5), "t": times}))
+    assert [row["n"] for row in found] == [0, 1, 2, 3, 4]
+
+
 def test_a_code_is_not_appended_to_a_numeric_column(desk):
     assert "leading zeros" in desk.ask("", [{"id": "007"}], table=desk.table)["error"]["message"]
     assert "error" not in desk.ask("", [{"id": "7", "name": "007"}], table=desk.table)
