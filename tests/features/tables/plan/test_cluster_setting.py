@@ -63,6 +63,14 @@ async def test_a_missing_cluster_is_an_error(tmp_path):
     assert (results, has_looked) == ([], True)
 
 
+async def test_a_job_without_a_cluster_stays_on_its_machine_and_says_so(tmp_path, monkeypatch):
+    expected, _, _ = await summed(tmp_path, Policy(confined=True, read=(FOLDER,)))
+    monkeypatch.setenv("VGD_SERVER_FOLDER", str(tmp_path))
+    results, log, _ = await summed(tmp_path, Policy())
+    assert "does not run on the cluster. A job only uses" in log
+    assert results == expected != []
+
+
 async def test_a_sandboxed_flow_stays_on_its_machine_and_says_so(tmp_path):
     results, log, has_looked = await summed(tmp_path, Policy(confined=True, read=(FOLDER,)))
     assert "does not run on the cluster. The flow's sandbox" in log

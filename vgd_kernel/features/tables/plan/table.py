@@ -222,10 +222,14 @@ class LazyTable(Deferred):
             for each in self.steps():
                 each.why_local = "The flow's sandbox cannot be enforced on other workers."
             return self.query
+        if (client := work.connect()) is None:
+            for each in self.steps():
+                each.why_local = "A job only uses a cluster that VGD_SCHEDULER or VGD_TASKS names."
+            return self.query
         for each in self.steps():
             each.why_local = why_local(each.query, each.step)
         scans = {each.query: [*zip(each.files, each.scan.parts, strict=True)] for each in sources}
-        return distribute(self.query, scans, work.connect(), scratch, work)
+        return distribute(self.query, scans, client, scratch, work)
 
     def _queried(self, work: Work, view: View | None = None) -> pd.DataFrame | None:
         with self.spooled(work, view) as result:

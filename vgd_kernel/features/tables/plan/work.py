@@ -46,7 +46,8 @@ class Work:
     Attributes:
         settings: Those of the run.
         activity: What the thread is doing, for a status.
-        connect: Returns a Dask client, if queries are to run on the cluster.
+        connect: Set if queries are to run on the cluster. Returns a Dask client, or None in a job
+            that has no cluster.
     """
 
     settings: TableSettings

@@ -119,3 +119,17 @@ def test_appended_rows_are_written_like_the_file(encoding: str) -> None:
     Path("t.csv").write_bytes("n;shop\r\n0,5;Köln".encode(encoding))
     store(ROWS[["shop", "n"]][1:], "t.csv", appends=True)
     assert Path("t.csv").read_bytes() == "n;shop\r\n0,5;Köln\r\n2,0;<ö>\r\n".encode(encoding)
+
+
+def test_a_shortened_sheet_name_is_a_warning() -> None:
+    for year in (2023, 2024):
+        (warning,) = store(ROWS, sheet=f"Revenue by region and product {year}")
+        assert '"Revenue by region and product 2"' in warning
+    assert store(ROWS, sheet="x" * 31) == []
+
+
+def test_text_that_looks_like_an_escape_of_excel_is_kept() -> None:
+    table = pd.DataFrame({"Unit_x0020_Price": ["a_x0041_x0042_b", "_x005F_", "max_x"]})
+    for sheet in ("new workbook", "added"):
+        store(table, sheet=sheet)
+        assert_frame_equal(read_table("b.xlsx", Options(sheet=sheet)).frame, table)

@@ -253,3 +253,19 @@ def test_the_cells_of_a_table_can_be_changed(cell: str) -> None:
     frame = read_table(f"a,b\n{cell},1\n{cell},2\n".encode(), Options()).frame
     frame.loc[0, "a"], frame.loc[0, "b"] = frame.loc[1, "a"], 2
     assert frame.duplicated().tolist() == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("cells", "values", "warnings"),
+    [
+        (("9007199254740993", "1.5"), [9007199254740993, 1.5], 0),
+        (("$5.00", "€5.00"), ["$5.00", "€5.00"], 1),
+        (("5%", "5"), ["5%", "5"], 1),
+        (("$5.00", "6.00"), [5, 6], 0),
+    ],
+)
+def test_another_file_changes_neither_digits_nor_units(tmp_path, cells, values, warnings) -> None:
+    for number, cell in enumerate(cells):
+        (tmp_path / f"{number}.csv").write_text(f"name,v\na,{cell}\n", "utf-8")
+    reading = read_table(str(tmp_path / "*.csv"), Options())
+    assert (reading.frame["v"].tolist(), len(reading.warnings)) == (values, warnings)

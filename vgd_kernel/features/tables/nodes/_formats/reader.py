@@ -85,6 +85,7 @@ def _in_accord(parts: list[Part], options: Options) -> list[Part]:
             if column.count():
                 kinds.setdefault(_folded(label), {}).setdefault(kind_of(column), source.name)
     torn = {name: files for name, files in kinds.items() if len(files) > 1}
+    torn = _mixed_units(parts, options) | torn
     for at, (source, part) in enumerate(parts):
         names = [name for name in part.frame.columns if _folded(name) in torn]
         if any(kind_of(part.frame[name]) != "text" for name in names):
@@ -94,6 +95,20 @@ def _in_accord(parts: list[Part], options: Options) -> list[Part]:
         places = " and ".join(f"{kind} in {file}" for kind, file in files.items())
         parts[0][1].warnings.append(f"Column {quoted(name)} was read as text: it is {places}.")
     return parts
+
+
+def _mixed_units(parts: list[Part], options: Options) -> dict[str, dict[str, str]]:
+    """Return the columns whose unit differs between files, with a file for each unit."""
+    units: dict[str, dict[str, str]] = {}
+    for source, part in parts:
+        for name, rule in part.rules.items():
+            if rule.kind == "number" and not options.types.get(name):
+                units.setdefault(_folded(name), {}).setdefault(rule.unit, source.name)
+    return {
+        name: {unit or "a plain number": file for unit, file in files.items()}
+        for name, files in units.items()
+        if len(files if "%" in files else files.keys() - {""}) > 1
+    }
 
 
 def joined(parts: list[Part], options: Options) -> Reading:

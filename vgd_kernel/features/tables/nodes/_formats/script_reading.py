@@ -291,6 +291,11 @@ def stacked(frames: list[pd.DataFrame]) -> pd.DataFrame:
             if part[name].dtype.kind in "iub":
                 part[name] = part[name].convert_dtypes()
         parts.append(part)
+    types = [{name: dtype.kind for name, dtype in part.dtypes.items()} for part in parts]
+    for name in (name for name in names if len({each.get(name) for each in types} - {None}) > 1):
+        whole = (part[name] for part in parts if name in part and part[name].dtype.kind in "iu")
+        if not all(column.between(-(2**53), 2**53).all() for column in whole):  # floats would round
+            parts = [part.astype({name: object}) if name in part else part for part in parts]
     return pd.concat(parts, ignore_index=True).reindex(columns=names)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime
 import json
 import math
+import re
 import sqlite3
 import zipfile
 from decimal import Decimal
@@ -155,6 +156,8 @@ def write_workbook(frame: pd.DataFrame, path: Any, title: str, epoch: Any = None
         sheet.column_dimensions[get_column_letter(at)].width = min(width, 60) + 3
 
     def text(value: str, **style: Any) -> Any:
+        if "_x" in value:  # in the file, _x0041_ stands for "A"
+            value = re.sub(r"_(?=x[0-9A-Fa-f]{4}_)", "_x005F_", value)
         cell = WriteOnlyCell(sheet, ILLEGAL_CHARACTERS_RE.sub("\ufffd", value))
         cell.data_type = "s"  # else "=…" is a formula, and "#N/A" an error
         for key, setting in style.items():

@@ -218,6 +218,11 @@ def _store(frame: pd.DataFrame, style: Style, given: Style, old: Path, path: Pat
             "cells, and the words as text."
             for name in mixed
         ]
+        if given.sheet[31:]:
+            warnings.append(
+                f"Excel allows 31 characters, so the sheet is named {quoted(given.sheet[:31])}. "
+                "Names that begin alike write to this same sheet. Choose a shorter name."
+            )
         if exists and zipfile.is_zipfile(old):
             return warnings + write_sheet(frame, old, path, given.sheet[:31], appends=style.appends)
         write_workbook(frame, path, style.sheet)

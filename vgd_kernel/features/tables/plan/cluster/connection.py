@@ -14,6 +14,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.services.heavy.cluster_tasks import NoClusterError
 from vgd_kernel.services.heavy.heavy import Heavy
+from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
 
 _NO_CLUSTER = (
     "VGD_TABLE_CLUSTER is on, but there is no Dask cluster. Set VGD_SCHEDULER to a scheduler's "
@@ -35,6 +36,8 @@ async def cluster_access(ctx: Context, work: Work) -> AsyncIterator[None]:
         try:
             return asyncio.run_coroutine_threadsafe(tasks.client(), loop).result()
         except PlatformError as error:
+            if isinstance(error, NoClusterError) and SERVER_FOLDER_VARIABLE in whole_environment():
+                return None  # a job has the setting from a server, which has it for deployments
             advice = "To run table queries on this machine, turn off VGD_TABLE_CLUSTER."
             cause = _NO_CLUSTER if isinstance(error, NoClusterError) else error
             raise ClusterError(f"{cause} {advice}") from None
