@@ -8,6 +8,7 @@ what sphinx would warn of.
 from __future__ import annotations
 
 import argparse
+import gc
 import re
 import shutil
 import sys
@@ -127,4 +128,5 @@ def main() -> int:
 
 
 if __name__ == "__main__":
+    gc.set_threshold(200_000)  # the pages stay in memory; collecting took a quarter of the time
     sys.exit(main())

@@ -5,6 +5,7 @@ It starts as quickly as it can: what papermill loads and no run needs is left ou
 
 from __future__ import annotations
 
+import gc
 import re
 import sys
 from collections.abc import Mapping, Sequence
@@ -231,4 +232,5 @@ def _count(cells: Sequence[Any], tag: str) -> int:
 __all__ = ("execute",)
 
 if __name__ == "__main__":
+    gc.set_threshold(50_000)  # imports make little garbage, and the data is in the kernel
     serve(execute)
