@@ -319,12 +319,14 @@ class Session:
         return self._driver.execute(self.script(sql).statements[0], values, 1)
 
     def _for_message(self, script: Script, message: Bound) -> Fetched:
-        if self.database.table:
-            return self._write(*message.tables)
-        loaded = [table.name for table in message.tables if self._load_table(table)]
         zones = {zone for table in message.tables for zone in table.zones}
         has_zone = len(zones) == 1 and not _SETS_ZONE.search(self.database.setup)
-        with self._driver.in_zone(zones.pop()) if has_zone else contextlib.nullcontext():
+        in_zone = self._driver.in_zone(zones.pop()) if has_zone else contextlib.nullcontext()
+        if self.database.table:
+            with in_zone:  # a column without a zone gets the data's clock time
+                return self._write(*message.tables)
+        loaded = [table.name for table in message.tables if self._load_table(table)]
+        with in_zone:
             fetched = self._for_rows(script, message.rows)
         last = script.statements[-1]
         fetched.drop_noise(summed_columns(last.text, self.database.engine, fetched.columns))

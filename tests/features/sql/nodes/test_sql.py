@@ -511,6 +511,14 @@ def test_the_hour_that_repeats_in_autumn_keeps_its_order(desk):
     assert [row["n"] for row in found] == [0, 1, 2, 3, 4]
 
 
+def test_a_time_keeps_its_day_in_a_column_without_a_zone(desk):
+    table = pd.DataFrame({"t": [pd.Timestamp("2024-01-02 00:30")]})
+    desk.rows("", table.head(0), table=f"{desk.table}z")
+    desk.rows("", table.assign(t=table["t"].dt.tz_localize("+02:00")), table=f"{desk.table}z")
+    [row] = desk.rows("SELECT CAST(t AS TEXT) AS t FROM @z")
+    assert row["t"].startswith("2024-01-02")
+
+
 def test_a_code_is_not_appended_to_a_numeric_column(desk):
     assert "leading zeros" in desk.ask("", [{"id": "007"}], table=desk.table)["error"]["message"]
     assert "error" not in desk.ask("", [{"id": "7", "name": "007"}], table=desk.table)

@@ -17,6 +17,7 @@ from openpyxl.worksheet.table import Table
 from pandas.testing import assert_frame_equal
 
 from vgd_kernel import Flow
+from vgd_kernel.features.tables.nodes._formats.code import pandas_code
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.terms import Options
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
@@ -133,3 +134,31 @@ def test_text_that_looks_like_an_escape_of_excel_is_kept() -> None:
     for sheet in ("new workbook", "added"):
         store(table, sheet=sheet)
         assert_frame_equal(read_table("b.xlsx", Options(sheet=sheet)).frame, table)
+
+
+@pytest.mark.parametrize("rows", [3, 30_000])
+def test_a_csv_of_any_size_keeps_its_column_order_for_appends_and_scripts(rows: int) -> None:
+    Path("t.csv").write_text("shop,n,town,price\n" + "abc,7,Rome,1.5\n" * rows)
+    store(
+        pd.DataFrame([{"n": 8, "price": 2.5, "town": "Oslo", "shop": "d"}]), "t.csv", appends=True
+    )
+    assert Path("t.csv").read_text().splitlines()[-1] == "d,8,Oslo,2.5"
+    code, names = pandas_code("t.csv", Options(), "table"), {"pd": pd}
+    exec("\n".join((*code.imports, *code.lines)), names)
+    assert names["table"].to_csv(index=False, lineterminator="\n") == Path("t.csv").read_text()
+
+
+@pytest.mark.parametrize(("first", "later"), [(10115, "01067"), (1.5, 2**53 + 1), (1, "1" * 20)])
+def test_an_append_that_sqlite_would_change_is_refused(first, later) -> None:
+    for value in (first, "7"):
+        store(pd.DataFrame({"v": [value]}), "t.sqlite", appends=True)
+    with pytest.raises(FlowError, match=f"would change {later}"):
+        store(pd.DataFrame({"V": [later]}), "t.sqlite", appends=True)
+    assert read_table("t.sqlite", Options()).frame["v"].tolist() == [first, 7]
+
+
+def test_a_long_integer_beside_fractions_comes_back_from_a_workbook() -> None:
+    store(pd.DataFrame({"v": [2**53 + 1, 1.5]}, dtype=object))
+    reading = read_table("b.xlsx", Options())
+    assert reading.frame["v"].tolist() == ["9007199254740993", "1.5"]
+    assert "too many digits" in reading.warnings[0]

@@ -104,6 +104,7 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
     typed = {column.name: type_column(column, options) for column in cells.columns}
     for name, rule in reading.rules.items():  # of columns that the reader has converted itself
         typed[name].rule = rule
+    reading.rules.clear()  # `_report` adds all in the file's order, which appends and scripts need
     marks = {each.rule.decimal for each in typed.values()} - {""}
     orders = {each.rule.order for each in typed.values()} - {""}
     settled = replace(
@@ -237,6 +238,13 @@ def type_column(column: Column, options: Options) -> Typed:
         return replace(_as_text(column), remark=str(reason))
 
 
+def _as_floats(numbers: Any, *, may_round: bool) -> Any:
+    try:
+        return numbers.cast(pa.float64(), safe=not may_round)
+    except pa.ArrowInvalid:
+        raise NotNumbersError("it has fractions, and integers with too many digits") from None
+
+
 def _serial_days(column: Column) -> Typed | None:
     """Return a column as numbers if they can be the days by which Excel counts: 1927 to 2118."""
     typed = type_column(column, Options())
@@ -288,7 +296,7 @@ def _converted(column: Column, kind: str, options: Options, sample: list[str]) -
             raise MixedDatesError("only some of its timestamps have a time zone")
         own = column.values
         if fitting and values.type != own.type:  # whole numbers beside fractions
-            own, values = (each.cast(pa.float64(), safe=False) for each in (own, values))
+            own, values = (_as_floats(each, may_round=is_forced) for each in (own, values))
         values = pc.coalesce(own, values) if fitting else own
         fitting = len(values) - values.null_count
     with_digits = count(matches(strangers, r"\d"))

@@ -105,6 +105,20 @@ def sql_name(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
 
 
+def refuse_changed_cells(column: pd.Series, stored: str) -> None:
+    """Stop if a numeric column of SQLite would drop leading zeros or round an integer."""
+    if column.dtype.kind == "f" or not stored or re.search("(?i)CHAR|CLOB|TEXT|BLOB|ANY", stored):
+        return
+    largest = 2**53 if re.search("(?i)REAL|FLOA|DOUB", stored) else 2**63 - 1
+    for text in map(str, cells_of(column)):
+        is_long = re.fullmatch(r"-?[0-9]{16,}", text) and abs(int(text)) > largest
+        if is_long or re.fullmatch(r"0[0-9]+([.][0-9]*)?", text):
+            raise ValueError(
+                f'column "{column.name}" is stored as {stored}, which would change {text}. Set '
+                'its type to text in "read table", and write to a new table'
+            )
+
+
 def write_rows(
     frame: pd.DataFrame, database: sqlite3.Connection, table: str, *, appends: bool = False
 ) -> None:
@@ -119,6 +133,9 @@ def write_rows(
     database.execute("BEGIN IMMEDIATE")
     if not appends:
         database.execute(f"DROP TABLE IF EXISTS {table}")
+    for _, name, stored, *_ in database.execute(f"PRAGMA table_info({table})").fetchall():
+        for own in (own for own in frame.columns if own.lower() == name.lower()):
+            refuse_changed_cells(frame[own], stored)
     database.execute(f"CREATE TABLE IF NOT EXISTS {table} ({', '.join(columns)})")
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))
     database.executemany(f"INSERT INTO {table} ({names}) VALUES ({places})", rows)  # noqa: S608 - names are quoted
