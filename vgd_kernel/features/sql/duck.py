@@ -233,7 +233,7 @@ class DuckDriver:
     def _refuse_rounding(self, target: str, table: Incoming) -> None:
         """Raise if a column, which an earlier table may have created, has too few decimals."""
         stored = self._connection.sql(f"FROM {target} SELECT {table.names}").types
-        table.check_codes(dict(zip(table.columns, map(str, stored), strict=True)))
+        table.check_types(dict(zip(table.columns, map(str, stored), strict=True)))
         for (name, own), type in zip(table.columns.items(), map(str, stored), strict=True):
             if own.startswith(("DOUBLE", "DECIMAL")) and re.fullmatch(
                 r"\w*INT(EGER)?|DECIMAL\(.*\)", type

@@ -29,7 +29,9 @@ def fits_float(value: Decimal | None) -> bool:
 def restored(cells: list[Any], declared: str) -> list[Any]:
     """Return a column of SQLite in its declared type, unless some value is not of that type."""
     parse = _PARSERS.get(declared.upper())
-    if match := re.fullmatch(r"(?i)(?:DECIMAL|NUMERIC)\s*\(\d+,\s*(\d\d?)\)", declared):
+    if match := re.fullmatch(
+        r"(?i)(?:DECIMAL|DECIMAL REAL|NUMERIC)\s*\(\d+,\s*(\d\d?)\)", declared
+    ):
         zero = Decimal(0).scaleb(-int(match[1]))
         parse = lambda number: Decimal(repr(number)) + zero  # noqa: E731 - as the other parsers
     try:

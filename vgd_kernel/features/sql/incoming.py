@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
@@ -42,18 +42,26 @@ class Incoming(NamedTuple):
     is_optional: bool = False
     zones: Sequence[str] = ()
 
-    def check_codes(self, stored: Mapping[str, str]) -> None:
-        """Raise `SqlError` if the stored type of a column would drop leading zeros."""
+    def check_types(self, stored: Mapping[str, str]) -> None:
+        """Raise `SqlError` if the stored type of a column would change a code or a number."""
         types = {name.lower(): type for name, type in stored.items()}
+        is_arrow = hasattr(self.data, "schema")
         for at, (name, own) in enumerate(self.columns.items()):
-            if own != "TEXT" or not NUMERIC.match(type := types.get(name.lower(), "")):
+            type = types.get(name.lower(), "")
+            changes: Callable[[Any], object]
+            if own == "TEXT" and NUMERIC.match(type):
+                effect, changes = "drop the leading zeros of", lambda x: re.match(r"0\d", str(x))
+            elif own == "BIGINT" and re.match(r"(?i)DOUBLE|FLOAT|(DECIMAL )?REAL", type):
+                effect, changes = "round", lambda x: float(x) != x
+            elif is_arrow and type == "BOOLEAN" and NUMERIC.match(own):  # only DuckDB converts
+                effect, changes = "store true for", lambda x: x not in (0, 1)
+            else:
                 continue
-            is_arrow = hasattr(self.data, "schema")
             for cell in self.data[at].to_pylist() if is_arrow else (row[at] for row in self.data):
-                if re.match(r"0\d", str(cell)):
+                if cell is not None and changes(cell):
                     raise SqlError(
-                        f'Column "{name}" is stored as {type}, which would drop the leading zeros '
-                        f'of "{cell}". Store it as TEXT, or convert it with "clean table".'
+                        f'Column "{name}" is stored as {type}, which would {effect} "{cell}". '
+                        'Store it as TEXT, or convert it with "clean table".'
                     )
 
     @property
@@ -179,6 +187,8 @@ def _sql_type(type: Any, engine: Engine) -> str:
     import pyarrow
 
     if pyarrow.types.is_decimal(type):  # tomorrow's amounts may be larger
+        if engine == "sqlite" and type.scale > 0:  # else 10.00 is an integer, and 10.00 / 4 is 2
+            return f"DECIMAL REAL(38, {type.scale})"
         return "DECIMAL" if engine == "server" else f"DECIMAL(38, {type.scale})"
     if pyarrow.types.is_nested(type):
         return "JSON"

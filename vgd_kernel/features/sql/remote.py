@@ -157,7 +157,7 @@ class ServerDriver:
             types = (
                 "SELECT attname, format_type(atttypid, NULL) FROM pg_attribute WHERE attrelid = "
             )
-            table.check_codes(dict(cursor.execute(types + "to_regclass(%s)", [target]).fetchall()))
+            table.check_types(dict(cursor.execute(types + "to_regclass(%s)", [target]).fetchall()))
             with cursor.copy(f"COPY {target} ({table.names}) FROM STDIN") as copy:
                 for row in self._in_time(table.data):
                     copy.write_row(row)

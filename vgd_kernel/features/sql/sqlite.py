@@ -30,7 +30,7 @@ from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.features.sql.time_order import (
     COLLATE,
     COLLATION,
-    collate_spaced_times,
+    collate_times,
     compare_times,
 )
 from vgd_kernel.features.sql.zones import LOCAL_TIME, as_written, local_time, with_local_times
@@ -120,12 +120,12 @@ class SqliteDriver:
         before = connection.total_changes()
         cursor = connection.cursor()
         cursor.exec_trace = self._note_columns  # without rows they cannot be asked for afterwards
-        text = statement.text
+        text, values = statement.text, list(map(_bound, values))
         if statement.verb not in ("create", "alter") or _COPIES.match(text):
             # never in a schema, which other programs read too
             text = self._comparing_times(with_local_times(text) if self._zone else text, values)
         try:
-            cursor.execute(unshadowed(connection, text), list(map(_bound, values)))
+            cursor.execute(unshadowed(connection, text), values)
             rows = list(islice(cursor, most))
         finally:
             cursor.close(force=True)
@@ -136,9 +136,10 @@ class SqliteDriver:
 
     def _comparing_times(self, sql: str, values: Sequence[Any]) -> str:
         """Add the collation only if a stored column needs it, because no index can then be used."""
-        if (collated := collate_spaced_times(sql, values)) == sql:
+        if (collated := collate_times(sql, values)) == sql:
             return sql
-        for names in self._connection.execute(_TIME_COLUMNS).fetchall():
+        columns: list[Any] = self._connection.execute(_TIME_COLUMNS).fetchall()
+        for names in columns:
             if re.search(rf"(?i)(?<!\w){re.escape(names[2])}(?!\w)", sql):
                 schema, table, column = map(quoted, names)
                 first = f"SELECT {column} FROM {schema}.{table} WHERE {column} NOT NULL LIMIT 1"  # noqa: S608 - quoted
@@ -156,7 +157,7 @@ class SqliteDriver:
                 yield list(map(_bound, row))
                 changed += connection.changes()  # the total would include those of triggers
 
-        text = self._comparing_times(statement.text, rows[0] if rows else ())
+        text = self._comparing_times(statement.text, [*map(_bound, rows[0])] if rows else ())
         connection.executemany(unshadowed(connection, text), counted())
         return changed
 
@@ -196,7 +197,7 @@ class SqliteDriver:
         self._connection.execute(f"{create} {target} ({table.definition})")
         query = f"SELECT * FROM {target}"  # noqa: S608 - quoted
         stored = apsw.ext.query_info(self._connection, query).description
-        table.check_codes({name: type or "" for name, type in stored})
+        table.check_types({name: type or "" for name, type in stored})
         marks = ", ".join("?" * len(table.columns))
         insert = f"INSERT INTO {target} ({table.names}) VALUES ({marks})"  # noqa: S608 - quoted
         self._connection.executemany(insert, table.data)

@@ -11,9 +11,15 @@ COLLATION = "vgd_time"
 COLLATE = f" COLLATE {COLLATION}"
 
 _MIDNIGHT = "0000-00-00T00:00:00"
-_SPACED = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d")
-_COMPARES = re.compile(r"(?i)[<>=]|\bbetween\b")
-_VALUE = re.compile(r"""'((?:[^']|'')*)'|\?(\d*)|"[^"]*"|`[^`]*`|\[[^]]*]|--.*|/\*(?s:.*?)\*/""")
+_DAY = re.compile(r"\d{4}-\d\d-\d\d")
+_TIME = re.compile(rf"{_DAY.pattern}( \d\d:\d\d.*)?")
+_COMPARES = re.compile(r"(?i)[<>=]|\b(?:between|in)\b")
+_VALUE = re.compile(
+    r"(?i)(?:(?P<start>(?:>=|<|\bbetween)\s*)|(?P<list>\s(?:not\s+)?in\s*\(\s*))?"
+    r"""(?:'(?P<text>(?:[^']|'')*)'|\?(?P<number>\d*))"""
+    # comments and names, also after AS
+    r"""|\bas\s*'[^']*'|"[^"]*"|`[^`]*`|\[[^]]*]|--.*|/\*(?s:.*?)\*/"""
+)
 _NANOSECONDS = re.compile(r"\.\d{6}(\d*[1-9])")
 
 
@@ -22,38 +28,42 @@ def compare_times(first: str, second: str) -> int:
 
     Two times with offsets are compared as instants. Otherwise their clock times are compared.
     """
-    keys: Sequence[Any]
+    keys: list[Any]
     try:
-        keys = datetime.fromisoformat(first), datetime.fromisoformat(second)
+        keys = [datetime.fromisoformat(first), datetime.fromisoformat(second)]
     except ValueError:  # such as a month
         keys = [text.replace(" ", "T") + _MIDNIGHT[len(text) :] for text in (first, second)]
     else:
         if (keys[0].tzinfo is None) != (keys[1].tzinfo is None):
             keys = [moment.replace(tzinfo=None) for moment in keys]
         if keys[0] == keys[1]:
-            keys = _NANOSECONDS.findall(first), _NANOSECONDS.findall(second)
+            keys = [_NANOSECONDS.findall(first), _NANOSECONDS.findall(second)]
     return int(keys[0] > keys[1]) - int(keys[0] < keys[1])
 
 
-def collate_spaced_times(sql: str, values: Sequence[Any]) -> str:
-    """Give the collation to literals and parameters such as ``2024-01-31 13:00``.
+def collate_times(sql: str, values: Sequence[Any]) -> str:
+    """Give the collation to literals and parameters such as ``2024-01-31`` or ``2024-01-31 13:00``.
 
-    As text, they come before every time of that day that is stored with a ``T``.
+    As text, they come before every time of that day that is stored with a ``T``. That is right
+    only for a day after ``>=``, ``<`` or ``BETWEEN``, which can therefore use an index.
     """
     texts = (sql, *(value for value in values if isinstance(value, str)))
-    if not (_COMPARES.search(sql) and any(map(_SPACED.search, texts))):
+    if not (_COMPARES.search(sql) and any(map(_DAY.search, texts))):
         return sql
     highest, by_number = 0, dict(enumerate(values, 1))
 
     def collated(token: re.Match[str]) -> str:
         nonlocal highest
-        value = token[1]
-        if token[2] is not None:
-            number = int(token[2] or highest + 1)
+        value = token["text"]
+        if token["number"] is not None:
+            number = int(token["number"] or highest + 1)
             highest, value = max(highest, number), by_number.get(number)
-        return token[0] + COLLATE * bool(isinstance(value, str) and _SPACED.match(value))
+        time = _TIME.fullmatch(value) if isinstance(value, str) else None
+        if not time or (token["start"] and not time[1]):
+            return token[0]
+        return COLLATE + token[0] if token["list"] else token[0] + COLLATE  # IN uses the left one's
 
     return _VALUE.sub(collated, sql)
 
 
-__all__ = ("COLLATE", "COLLATION", "collate_spaced_times", "compare_times")
+__all__ = ("COLLATE", "COLLATION", "collate_times", "compare_times")

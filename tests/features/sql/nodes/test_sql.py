@@ -505,6 +505,27 @@ def test_times_are_compared_with_text_as_times(desk, zone):
     assert desk.rows(query, values) == [{"n": 8}]
 
 
+def test_stored_days_and_decimals_behave_like_incoming_ones(desk):
+    table = pd.DataFrame({"d": pd.date_range("2024-01-30", periods=3), "m": Decimal("10.00")})
+    desk.rows("", table, table=f"{desk.table}d")
+    counts = {"= $": 1, "<= $": 2, "> $": 1, ">= $": 2, "< $": 1, "BETWEEN $ AND $": 1}
+    counts |= {"IN ($, '2024-01-30')": 2, "NOT IN ($)": 2}
+    for source in ("payload", "@d"):
+        sums = (f"sum(m / 4) FILTER (WHERE d {test}) a{at}" for at, test in enumerate(counts))
+        [row] = desk.rows(
+            f"SELECT {', '.join(sums)} FROM {source}".replace("$", "'2024-01-31'"), table
+        )
+        assert [*map(float, row.values())] == [2.5 * count for count in counts.values()]
+
+
+def test_a_later_table_is_not_converted_with_a_loss(desk):
+    name = f"{desk.table}c"
+    desk.rows("", [{"v": 1.5, "b": True}], table=name)
+    assert "would round" in desk.ask("", [{"v": 2**53 + 1}], table=name)["error"]["message"]
+    if "error" not in desk.ask("", [{"b": 5}], table=name):
+        assert desk.rows("SELECT b FROM @c WHERE v IS NULL") == [{"b": 5}]
+
+
 def test_the_hour_that_repeats_in_autumn_keeps_its_order(desk):
     times = pd.date_range("2024-10-27 01:30", periods=5, freq="30min", tz="Europe/Berlin")
     found = desk.rows("SELECT n FROM payload ORDER BY t", pd.DataFrame({"n": range(5), "t": times}))

@@ -162,3 +162,18 @@ def test_a_long_integer_beside_fractions_comes_back_from_a_workbook() -> None:
     reading = read_table("b.xlsx", Options())
     assert reading.frame["v"].tolist() == ["9007199254740993", "1.5"]
     assert "too many digits" in reading.warnings[0]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "written", "warning"),
+    [
+        ("1,234", 2.5, "2,5", "fits both decimal separators"),
+        ("12%", 0.5, "0.5", 'has "%" in the file'),
+        ("30.01.2024", DAY, "2024-01-31", "another date format"),
+    ],
+)
+def test_new_rows_in_another_notation_are_a_warning(old, new, written, warning) -> None:
+    Path("t.csv").write_text(f"k;v\na;{old}\n")
+    (found,) = store(pd.DataFrame({"k": ["b"], "v": [new]}), "t.csv", appends=True)
+    assert warning in found
+    assert Path("t.csv").read_text().splitlines()[-1] == f"b;{written}"

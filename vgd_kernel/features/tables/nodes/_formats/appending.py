@@ -13,7 +13,7 @@ from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.script_reading import stacked
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, json_text, write_text
-from vgd_kernel.features.tables.nodes._formats.terms import Options, listed, quoted
+from vgd_kernel.features.tables.nodes._formats.terms import Options, Rule, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.zones import align_zones
 from vgd_kernel.features.tables.nodes._table import kind_of
 
@@ -93,7 +93,9 @@ def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, known: Options) ->
     if {*reading.rules} != {*frame.columns}:
         reading = read_table(data, replace(known, header_row=1, header_rows=1))
     frame, guesses = in_order_of(frame, list(reading.rules)), reading.guesses
-    decimal = known.decimal or guesses.get("decimal", ".")
+    is_in_doubt = any(rule.doubt == "decimal" for rule in reading.rules.values())
+    usual = "," if is_in_doubt and guesses["separator"] == ";" else "."
+    decimal = known.decimal or guesses.get("decimal", usual)
     text = data.decode(guesses["encoding"])
     end = "\r\n" if text.partition("\n")[0].endswith("\r") else "\n"
     text += end * (not text.endswith(("\n", "\r")))
@@ -101,8 +103,29 @@ def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, known: Options) ->
         sep=guesses["separator"], decimal=decimal, lineterminator=end, header=False, index=False
     )
     write_text(text, path, guesses["encoding"])
-    has_footer = guesses["footerRows"] != "0"
-    return ["The rows were appended below a total or a note. Remove it from the file."] * has_footer
+    warnings = [
+        f"Column {quoted(name)} {difference}."
+        for (name, column), rule in zip(frame.items(), reading.rules.values(), strict=True)
+        if column.count() and (difference := _other_notation(kind_of(column), rule, decimal))
+    ]
+    if guesses["footerRows"] != "0":
+        warnings.append("The rows were appended below a total or a note. Remove it from the file.")
+    return warnings
+
+
+def _other_notation(kind: str, rule: Rule, decimal: str) -> str:
+    """Return how the new cells of a column may be written differently from the file's."""
+    if kind == "number" and rule.doubt == "decimal":
+        return (
+            f'fits both decimal separators in the file. The new rows use "{decimal}"; check that '
+            "the old ones do too"
+        )
+    advice = "To match the file, convert the column to text first"
+    if kind == "number" and rule.unit:
+        return f'has "{rule.unit}" in the file, but plain numbers in the new rows. {advice}'
+    if kind == "date" and (rule.order or rule.doubt == "dateOrder"):
+        return f"has another date format in the file than in the new rows, which use ISO. {advice}"
+    return ""
 
 
 __all__ = ("append", "in_order_of")

@@ -83,7 +83,8 @@ def _in_accord(parts: list[Part], options: Options) -> list[Part]:
     for source, part in parts:
         for label, column in part.frame.items():
             if column.count():
-                kinds.setdefault(_folded(label), {}).setdefault(kind_of(column), source.name)
+                kind = kind_of(column) + " with a time zone" * hasattr(column.dtype, "tz")
+                kinds.setdefault(_folded(label), {}).setdefault(kind, source.name)
     torn = {name: files for name, files in kinds.items() if len(files) > 1}
     torn = _mixed_units(parts, options) | torn
     for at, (source, part) in enumerate(parts):
