@@ -109,8 +109,8 @@ def make_lab(folder: Path, *, collaborative: bool, whole: bool = False) -> Lab:
     ARTIFACTS.mkdir(exist_ok=True)
     root = folder / "work"
     root.mkdir(parents=True)
-    for file in (*NOTEBOOKS.glob("*.ipynb"), NOTEBOOKS / "sales.csv"):
-        shutil.copy(file, root)
+    for file in ("00_first_flow.ipynb", "sales.csv"):
+        shutil.copy(NOTEBOOKS / file, root)
     environment = {
         **os.environ,
         "JUPYTER_CONFIG_DIR": str(folder / "config"),
