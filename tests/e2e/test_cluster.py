@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from axe import prepare, violations
-from lab_driver import Lab, choose_command, picture, stand_still, use_tool
+from lab_driver import Lab, choose_command, picture, stand_still, tidy, use_tool
 from mesh.pictures import plant
 from playwright.sync_api import Locator, Page, expect
 from test_document import open_flow
@@ -95,6 +95,7 @@ def test_the_panels_show_what_runs_where_and_change_it(plain_lab: Lab, page: Pag
     lab = plain_lab
     (lab.root / "parts.flow.json").write_text(json.dumps(IN_PARTS), "utf-8")
     editor = open_flow(page, lab, "parts.flow.json")
+    editor.get_by_test_id("tool-palette").click()  # half of the page, which axe-core walks through
     prepare(page)
     choose_command(page, "Show Workers and Deployments")
     panel = page.get_by_test_id("cluster")
@@ -192,6 +193,7 @@ def test_the_panels_show_what_runs_where_and_change_it(plain_lab: Lab, page: Pag
     # 7. A source that cannot start: canvas and side bar say so, until it works.
     watch = {**IN_PARTS[1], "type": "watch", "files": "inbox", "wires": [[]]}
     (lab.root / "mail.flow.json").write_text(json.dumps([IN_PARTS[0], watch]), "utf-8")
+    tidy(page, lab)
     editor = open_flow(page, lab, "mail.flow.json")
     if not panel.is_visible():
         choose_command(page, "Show Workers and Deployments")
