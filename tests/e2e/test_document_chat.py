@@ -6,7 +6,7 @@ import json
 import re
 
 import pytest
-from lab_driver import Lab, open_canvas, picture, set_theme, write_notebook
+from lab_driver import Lab, open_canvas, picture, write_notebook
 from model_server import ModelServer
 from patience import PATIENCE_S
 from playwright.sync_api import Browser, Locator, Page, expect
@@ -100,9 +100,6 @@ def test_two_users_ask_follow_up_questions_about_their_own_documents(
         sources = ["<b>house</b>.md 1 passage", "finch.md 1 passage"]
         expect(indexed.get_by_role("listitem")).to_have_text(sources)
         picture(page, "indexed")
-        set_theme(page, "Dark")
-        picture(page, "indexed-dark")
-        set_theme(page, "Light")
         editor.get_by_test_id("field-collection").fill("other")
         expect(indexed).to_have_text('Nothing is indexed in "other" of products.db yet.')
         editor.get_by_test_id("form-cancel").click()
