@@ -83,6 +83,7 @@ def command_results(folder):
         (folder / f"{name}.flow.json").write_text(json.dumps(flow), "utf-8")
     inherited = {k: v for k, v in os.environ.items() if not k.startswith(("XDG_", "JUPYTER"))}
     variables = inherited | {"HOME": str(folder / "home"), "VGD_HTTP_PORT": "0"}
+    variables["VGD_WORKERS"] = "1"
     with (
         mock.patch.dict(os.environ, variables, clear=True),
         contextlib.chdir(folder),
