@@ -54,7 +54,6 @@ gc.disable()  # until the tests are collected: imports make little garbage
 
 def pytest_collection_finish() -> None:
     gc.enable()
-    gc.set_threshold(20_000)
     gc.freeze()  # else each full collection looks through all modules and tests again
 
 
