@@ -177,3 +177,9 @@ def test_new_rows_in_another_notation_are_a_warning(old, new, written, warning) 
     (found,) = store(pd.DataFrame({"k": ["b"], "v": [new]}), "t.csv", appends=True)
     assert warning in found
     assert Path("t.csv").read_text().splitlines()[-1] == f"b;{written}"
+
+
+def test_a_decimal_comma_far_down_in_the_file_is_kept() -> None:
+    Path("t.csv").write_text("k;v\n" + "abc;5\n" * 30_000 + "a;1,5\n")
+    store(pd.DataFrame({"k": ["b"], "v": [1.79]}), "t.csv", appends=True)
+    assert Path("t.csv").read_text().endswith("b;1,79\n")

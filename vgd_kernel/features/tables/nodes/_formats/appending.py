@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -17,6 +18,7 @@ from vgd_kernel.features.tables.nodes._formats.terms import Options, Rule, liste
 from vgd_kernel.features.tables.nodes._formats.zones import align_zones
 from vgd_kernel.features.tables.nodes._table import kind_of
 
+_COMMA_NUMBER = re.compile(r"[;\n]-?\d+,\d+(?![^;\r\n])")
 _SAMPLE_ROWS = 1000
 
 
@@ -94,9 +96,10 @@ def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, known: Options) ->
         reading = read_table(data, replace(known, header_row=1, header_rows=1))
     frame, guesses = in_order_of(frame, list(reading.rules)), reading.guesses
     is_in_doubt = any(rule.doubt == "decimal" for rule in reading.rules.values())
-    usual = "," if is_in_doubt and guesses["separator"] == ";" else "."
-    decimal = known.decimal or guesses.get("decimal", usual)
     text = data.decode(guesses["encoding"])
+    if not (decimal := known.decimal or guesses.get("decimal")):  # the first rows do not tell
+        has_commas = guesses["separator"] == ";" and (is_in_doubt or _COMMA_NUMBER.search(text))
+        decimal = "," if has_commas else "."
     end = "\r\n" if text.partition("\n")[0].endswith("\r") else "\n"
     text += end * (not text.endswith(("\n", "\r")))
     text += for_csv(frame, decimal).to_csv(
