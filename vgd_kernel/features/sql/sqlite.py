@@ -36,6 +36,7 @@ from vgd_kernel.features.sql.time_order import (
 from vgd_kernel.features.sql.zones import LOCAL_TIME, as_written, local_time, with_local_times
 from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.system.sqlite_locks import locks_are_shared, shared_vfs
 
 STEPS_PER_LOOK = 20_000
 """Steps of SQLite between two looks at the clock, some 0.2 ms: each look needs the GIL."""
@@ -79,7 +80,8 @@ class SqliteDriver:
         if database.file and database.read_only:
             flags = apsw.SQLITE_OPEN_READONLY
         is_new = database.file and not Path(database.file).exists()
-        connection = self._connection = apsw.Connection(database.file or ":memory:", flags)
+        vfs = None if database.is_confined else shared_vfs()  # a confined worker has no other user
+        connection = self._connection = apsw.Connection(database.file or ":memory:", flags, vfs)
         connection.set_busy_handler(self._wait)
         connection.enable_load_extension(True)
         connection.load_extension(sqlite_vec.loadable_path())
@@ -87,7 +89,7 @@ class SqliteDriver:
         connection.config(apsw.SQLITE_DBCONFIG_DEFENSIVE, 1)
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)  # a misspelt "column" is no text
         connection.pragma("foreign_keys", True)
-        if is_new:
+        if is_new and (database.is_confined or locks_are_shared()):
             connection.pragma("journal_mode", "wal")  # nodes that read do not hold up a writer
         connection.create_scalar_function("embed", partial(_for_one, functions.embed), 1)
         connection.create_scalar_function("complete", partial(_for_one, functions.complete), 1)
@@ -139,13 +141,17 @@ class SqliteDriver:
         if (collated := collate_times(sql, values)) == sql:
             return sql
         columns: list[Any] = self._connection.execute(_TIME_COLUMNS).fetchall()
+        result = sql
         for names in columns:
             if re.search(rf"(?i)(?<!\w){re.escape(names[2])}(?!\w)", sql):
                 schema, table, column = map(quoted, names)
                 first = f"SELECT {column} FROM {schema}.{table} WHERE {column} NOT NULL LIMIT 1"  # noqa: S608 - quoted
-                if str(self._connection.execute(first).get)[10:11] == "T":
+                clock = str(self._connection.execute(first).get)[10:]
+                if clock.startswith("T"):
                     return collated
-        return sql
+                if clock == " 00:00:00":  # a day, as pandas and "write table" store it
+                    result = collate_times(sql, values, only_days=True)
+        return result
 
     def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int:
         """See `Driver`."""

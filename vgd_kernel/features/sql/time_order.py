@@ -41,7 +41,7 @@ def compare_times(first: str, second: str) -> int:
     return int(keys[0] > keys[1]) - int(keys[0] < keys[1])
 
 
-def collate_times(sql: str, values: Sequence[Any]) -> str:
+def collate_times(sql: str, values: Sequence[Any], *, only_days: bool = False) -> str:
     """Give the collation to literals and parameters such as ``2024-01-31`` or ``2024-01-31 13:00``.
 
     As text, they come before every time of that day that is stored with a ``T``. That is right
@@ -59,7 +59,7 @@ def collate_times(sql: str, values: Sequence[Any]) -> str:
             number = int(token["number"] or highest + 1)
             highest, value = max(highest, number), by_number.get(number)
         time = _TIME.fullmatch(value) if isinstance(value, str) else None
-        if not time or (token["start"] and not time[1]):
+        if not time or (only_days if time[1] else token["start"]):
             return token[0]
         return COLLATE + token[0] if token["list"] else token[0] + COLLATE  # IN uses the left one's
 

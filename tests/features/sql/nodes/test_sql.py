@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import socket
+import sqlite3
 from datetime import date, time
 from decimal import Decimal
 from itertools import count
@@ -524,6 +525,44 @@ def test_a_later_table_is_not_converted_with_a_loss(desk):
     assert "would round" in desk.ask("", [{"v": 2**53 + 1}], table=name)["error"]["message"]
     if "error" not in desk.ask("", [{"b": 5}], table=name):
         assert desk.rows("SELECT b FROM @c WHERE v IS NULL") == [{"b": 5}]
+
+
+def test_sqlite3_in_the_same_process_loses_no_rows_and_holds_its_locks(stack):
+    desk = Desk(stack, file="plant.db")
+    insert = f"INSERT INTO {desk.table} (id) VALUES (?)"
+
+    def own():
+        return contextlib.closing(sqlite3.connect("plant.db", isolation_level=None))
+
+    with desk.start(insert) as live:
+        for number in (1, 2, 3):  # the notebook's connections close beside the node's
+            call(live, payload=[number])
+            with own() as reader:
+                assert reader.execute(f"SELECT count(*) FROM {desk.table}").fetchall() == [
+                    (number,)
+                ]
+    with own() as writer:
+        for number in (4, 6):  # and the other way round
+            writer.execute(insert, [number])
+            with desk.start(insert) as live:
+                call(live, payload=[number + 1])
+        writer.execute("BEGIN IMMEDIATE")
+        assert desk.ask(insert, [8], timeout_s=0.2)["error"]["code"] == "sql-time"
+    assert [row["id"] for row in desk.rows()] == [1, 2, 3, 4, 5, 6, 7]
+
+
+def test_days_that_pandas_has_stored_are_found(stack):
+    with contextlib.closing(sqlite3.connect("days.db")) as own:
+        pd.DataFrame({"d": pd.date_range("2024-01-30", periods=3)}).to_sql("t", own)
+    query = "SELECT count(*) n FROM t WHERE d BETWEEN '2024-01-01' AND '2024-01-31'"
+    assert Desk(stack, file="days.db").rows(query) == [{"n": 2}]
+
+
+def test_an_empty_column_of_a_new_table_is_one_warning(memory):
+    live = memory.start("", table="fresh")
+    send_all(live, [{"payload": pd.DataFrame({"k": ["a"], "v": [None]})}])
+    send_all(live, [{"payload": pd.DataFrame({"k": [None], "v": [None]})}])
+    assert [line.text[:19] for line in live.logs()] == ['Column "v" is empty']
 
 
 def test_the_hour_that_repeats_in_autumn_keeps_its_order(desk):

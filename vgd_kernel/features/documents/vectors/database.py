@@ -18,6 +18,7 @@ import sqlite_vec
 
 from vgd_kernel.features.documents.vectors.filters import number_in
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.system.sqlite_locks import shared_vfs
 
 FORMAT = 1
 BUSY_MS = 30_000
@@ -64,7 +65,7 @@ END;
 
 def connect(path: Path | str) -> apsw.Connection:
     """Return a connection that knows sqlite-vec's ``vec0`` and ``vec_distance_cosine``."""
-    connection = apsw.Connection(str(path))
+    connection = apsw.Connection(str(path), vfs=shared_vfs())
     connection.set_busy_timeout(BUSY_MS)
     connection.enable_load_extension(True)
     connection.load_extension(sqlite_vec.loadable_path())

@@ -140,11 +140,12 @@ def _read(path: Path, statement: str, *parameters: str) -> list[Any]:
     import apsw
 
     from vgd_kernel.features.documents.vectors.database import BUSY_MS, has_tables
+    from vgd_kernel.system.sqlite_locks import shared_vfs
 
     if not path.is_file():
         return []
     try:
-        reading = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
+        reading = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY, vfs=shared_vfs())
         with contextlib.closing(reading):
             reading.set_busy_timeout(BUSY_MS)
             return list(reading.execute(statement, parameters)) if has_tables(reading) else []

@@ -30,9 +30,24 @@ async def typed_payload(
         return await with_numbers(ctx, msg, frame, [x for x in names if x.lower() in needed])
 
     payload = msg.get("payload")
+    if database.table and database.if_exists == "append" and _is_frame(payload):
+        await _warn_of_untyped(ctx, payload, database.table, connection)
     if isinstance(payload, dict) and any(map(_is_frame, payload.values())):
         return {name: await typed(value) for name, value in payload.items()}
     return await typed(payload) if _is_frame(payload) else payload
+
+
+async def _warn_of_untyped(ctx: Context, frame: Any, table: str, connection: Connection) -> None:
+    """Warn if a new table gets a TEXT column only because its first rows have no value there."""
+    texts = ((name, cells) for name, cells in frame.items() if cells.dtype.kind == "O")
+    empty = [name for name, cells in texts if not (cells.head(1).count() or cells.count())]
+    stored = {each["name"].lower() for each in await connection.tables()} if empty else set()
+    for name in empty if stored.isdisjoint((table.lower(), table.lower().split(".")[-1])) else ():
+        ctx.log(
+            f'Column "{name}" is empty, so a new table stores it as TEXT, and later numbers in it '
+            'sort as text. Set its type in "read table", or create the table in the setup SQL.',
+            level="warn",
+        )
 
 
 def _is_frame(value: Any) -> bool:
