@@ -71,4 +71,4 @@ async def test_it_gives_up_in_the_end(pauses_s):
     async with client(*[429] * 9) as kubernetes:
         with pytest.raises(KubernetesError) as failure:
             await kubernetes.get("Secret", "a")
-    assert (failure.value.status, len(pauses_s)) == (429, len(api.PAUSES_S))
+    assert (failure.value.status, len(pauses_s)) == (429, api.RETRIES)

@@ -13,7 +13,7 @@ from typing import Any, Self
 import httpx
 
 from vgd_kernel.model.errors import PeerError, PlatformError
-from vgd_kernel.system.retry import parse_retry_after
+from vgd_kernel.system.retry import backoff_s, parse_retry_after
 
 Json = dict[str, Any]
 
@@ -32,8 +32,7 @@ KINDS = {
 }
 """API version and plural of each kind."""
 
-PAUSES_S = (0.2, 0.5, 1.0, 2.0, 4.0)
-"""Between the attempts of one request, unless ``Retry-After`` asks for more."""
+RETRIES = 5
 
 LONGEST_PAUSE_S = 60.0
 TIMEOUT_S = 30.0
@@ -177,7 +176,7 @@ class KubernetesApi:
     ) -> Json:
         # not ASCII: the YAML parser behind apply refuses the surrogate pairs of JSON
         content = None if body is None else json.dumps(body, ensure_ascii=False).encode()
-        pauses_s = iter(PAUSES_S)
+        pauses_s = (backoff_s(retry, 0.25, 4) for retry in range(RETRIES))
         async with self._turns:  # held while we wait: the others would be throttled, too
             while True:
                 headers = {**self._headers, "Content-Type": f"application/{form}"}

@@ -13,11 +13,12 @@ from vgd_kernel.features.serving.model import Prediction
 from vgd_kernel.features.serving.rows import plain
 from vgd_kernel.model.errors import RequestError
 from vgd_kernel.system.http import read_limited
+from vgd_kernel.system.retry import backoff_s
 
 ANSWER_LIMIT_S = 60.0
 MOST_ANSWER_BYTES = 256 * 2**20
-PAUSES_S = (0.2, 1.0)
-"""Before further attempts at a service that is busy or restarting; a prediction changes nothing."""
+RETRIES = 2
+"""For a service that is busy or restarting; a prediction changes nothing."""
 
 
 class RemoteModel:
@@ -39,9 +40,9 @@ class RemoteModel:
         except (TypeError, ValueError) as error:
             raise DataError(f"The data is not JSON serializable: {brief(error)}.") from None
         status, answer = await self._post(body)
-        for pause_s in PAUSES_S:
+        for retry in range(RETRIES):
             if status in (0, 503):
-                await asyncio.sleep(pause_s)
+                await asyncio.sleep(backoff_s(retry, 0.2, 1, factor=5))
                 status, answer = await self._post(body)
         try:
             if status == 200:

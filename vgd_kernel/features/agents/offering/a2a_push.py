@@ -22,9 +22,9 @@ from yarl import URL
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.context import Context
+from vgd_kernel.system.retry import backoff_s
 
-PAUSES_S = (0, 1, 5, 25)
-"""Before each attempt."""
+ATTEMPTS = 4
 
 TIMEOUT_S = 10.0
 
@@ -131,8 +131,9 @@ class Pusher:
             headers["X-A2A-Notification-Token"] = config.token
         if (login := config.authentication).scheme and login.credentials:
             headers["Authorization"] = f"{login.scheme} {login.credentials}"
-        for pause_s in PAUSES_S:
-            await asyncio.sleep(pause_s)
+        for attempt in range(ATTEMPTS):
+            if attempt:
+                await asyncio.sleep(backoff_s(attempt - 1, 1, 25, factor=5))
             try:
                 async with self._session.post(
                     config.url, json=event, headers=headers, allow_redirects=False
