@@ -14,11 +14,9 @@ from pathlib import Path
 import pytest
 from lab_driver import ARTIFACTS, CHROMIUM_FLAGS, Lab, browser_path, make_lab, tidy
 from page_scripts import KEEP_WAITING
+from patience import PATIENCE_MS
 from playwright._impl.assertions import LocatorAssertions
 from playwright.sync_api import Browser, Page, expect, sync_playwright
-
-PATIENCE_MS = 60_000
-"""For what hangs; a busy machine is no failure."""
 
 expect.set_options(timeout=PATIENCE_MS)
 

@@ -15,7 +15,7 @@ from typing import Any
 
 import nbformat
 from page_scripts import GO_ON, RESTART, SETTLE, STAND_STILL, THEME, TIDY, WATCH_PROMPT
-from patience import server_variables
+from patience import PATIENCE_MS, server_variables
 from playwright.sync_api import Locator, Page, expect
 from ports import KERNEL_PORTS, free_port
 from servers import LAB, Jupyter
@@ -167,7 +167,7 @@ def open_lab(page: Page, server: Lab, path: str = "") -> None:
         return
     tree = f"/tree/{path}" if path else ""
     page.goto(f"{server.url}/lab{tree}?token={server.token}&reset")
-    page.wait_for_selector("#jp-main-dock-panel", timeout=120_000)
+    page.wait_for_selector("#jp-main-dock-panel", timeout=PATIENCE_MS)
     page.wait_for_function("window.document.querySelector('#jupyterlab-splash') === null")
 
 
@@ -183,7 +183,7 @@ def listed(page: Page, name: str) -> Locator:
 
 def wait_for_kernel(page: Page) -> None:
     """Wait until the notebook's kernel is idle (a cell sent before is lost now and then)."""
-    page.wait_for_selector("#jp-main-statusbar :text('Idle')", timeout=60_000)
+    page.wait_for_selector("#jp-main-statusbar :text('Idle')", timeout=PATIENCE_MS)
 
 
 def restart_kernel(page: Page) -> None:

@@ -55,7 +55,7 @@ def look_at_the_mesh(page: Page, lab: Lab) -> list[str]:
 
     # 1. Live: two workers, and the messages between them.
     wire = panel.locator(".vgd-mesh-label[data-kind=wire]")
-    expect(wire).to_contain_text(re.compile(r"[1-9][\d.]*/s"), timeout=90_000)
+    expect(wire).to_contain_text(re.compile(r"[1-9][\d.]*/s"))
     expect(summary).to_contain_text("2 workers")
 
     # 2. From a machine to its flow and the log.
@@ -212,4 +212,4 @@ def test_the_panels_show_what_runs_where_and_change_it(plain_lab: Lab, page: Pag
     # 8. Dask's dashboard opens through the server.
     with page.expect_popup() as opened:
         panel.get_by_test_id("dask-dashboard").click()
-    opened.value.locator("canvas").first.wait_for(timeout=120_000)
+    opened.value.locator("canvas").first.wait_for()

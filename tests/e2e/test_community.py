@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from community.mocks import home_assistant
 from lab_driver import Lab, make_lab, open_lab, read_whole, stand_still
+from patience import INSTALL_MS
 from playwright.sync_api import Locator, Page, expect
 from ports import free_port
 from servers import answers
@@ -29,8 +30,6 @@ VERSIONS = {
 """The server's allow list pins them: it installs the version that the list names."""
 
 PACKAGES = list(VERSIONS)
-
-INSTALL_MS = 400_000
 
 
 def home(port: int) -> list[dict[str, Any]]:
@@ -138,7 +137,7 @@ def test_an_imported_flow_runs_after_one_click_with_its_dashboards_and_original_
         editor.get_by_test_id("import-done").click()
         expect(editor.get_by_test_id("missing-packages").locator("li")).to_have_text(PACKAGES)
         editor.get_by_test_id("tool-run").click()
-        expect(editor.get_by_test_id("tool-stop")).to_be_enabled(timeout=90_000)
+        expect(editor.get_by_test_id("tool-stop")).to_be_enabled()
         editor.get_by_test_id("missing-install").click()
         expect(editor.get_by_test_id("installing")).to_be_visible()
         expect(editor.get_by_test_id("installing")).to_be_hidden(timeout=INSTALL_MS)
@@ -167,5 +166,5 @@ def test_an_imported_flow_runs_after_one_click_with_its_dashboards_and_original_
         # 4. both dashboards of a deployment
         editor.get_by_test_id("tool-deploy").click()
         editor.get_by_test_id("deploy-now").click()
-        expect(editor).to_contain_text("Running · revision 1", timeout=90_000)
+        expect(editor).to_contain_text("Running · revision 1")
         click_both_dashboards(server, editor, calls)

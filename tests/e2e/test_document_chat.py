@@ -44,7 +44,7 @@ def ask(page: Page, text: str) -> Locator:
     page.get_by_test_id("chat-message").fill(text)
     page.get_by_test_id("chat-send").click()
     turn = page.get_by_test_id("chat-turn").filter(has_text=text)
-    expect(turn).to_have_attribute("data-state", "done", timeout=120_000)
+    expect(turn).to_have_attribute("data-state", "done")
     return turn
 
 

@@ -19,6 +19,7 @@ from lab_driver import picture, stand_still, use_tool, write_code
 from nginx import nginx
 from nodered.install import install
 from npm_registry import NpmRegistry
+from patience import INSTALL_MS
 from playwright.sync_api import Browser, Page, expect
 from ports import free_port
 from processes import Processes
@@ -218,7 +219,6 @@ def test_a_tab_in_node_red_is_debugged_and_deployed_over_https_and_below_a_path(
 # An installation moves over from Node-RED, and back
 
 DASHBOARD = "@flowfuse/node-red-dashboard@1.31.0"
-INSTALL_MS = 400_000
 COUNT = (
     "flow.set('count', (flow.get('count') || 0) + %d); msg.payload = flow.get('count'); return msg;"
 )

@@ -19,7 +19,6 @@ from playwright.sync_api import Locator, Page, expect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
-PATIENCE_MS = 120_000
 
 DESKTOP_FILE = """() => {
   const transfer = new DataTransfer();
@@ -66,7 +65,7 @@ def test_a_variable_and_a_dropped_file_are_sources_below_a_cell(lab: Lab, page: 
     editor.get_by_test_id("form-done").click()
 
     editor.get_by_test_id("tool-run").click()
-    expect(editor.get_by_test_id("status-sort")).to_have_text("2 rows", timeout=PATIENCE_MS)
+    expect(editor.get_by_test_id("status-sort")).to_have_text("2 rows")
     editor.get_by_test_id("tool-run").click()
     expect(editor.get_by_test_id("reused-sort")).to_be_visible()
     picture(page, "sources-reused")
@@ -85,7 +84,7 @@ def test_files_are_dropped_on_a_tab_and_edits_mark_nodes_as_stale(lab: Lab, page
     open_lab(page, lab, "tab/a.flow.json")
     editor = page.get_by_test_id("flow-editor")
     editor.get_by_test_id("tool-run").click()
-    expect(editor.get_by_test_id("status-sort")).to_have_text("3 rows", timeout=PATIENCE_MS)
+    expect(editor.get_by_test_id("status-sort")).to_have_text("3 rows")
 
     editor.get_by_test_id("node-read").dblclick()
     editor.get_by_test_id("field-path").fill("other.csv")

@@ -16,8 +16,6 @@ from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
-PATIENCE_MS = 120_000
-"""For what waits for a process to start and to import pandas, on a machine that may be busy."""
 
 SALES = """Umsätze im März
 
@@ -95,7 +93,7 @@ class Builder:
 
     def choose(self, path: str, text: str) -> None:
         option = self.field(path).locator("option", has_text=text).first
-        expect(option).to_be_attached(timeout=PATIENCE_MS)
+        expect(option).to_be_attached()
         self.field(path).select_option(option.get_attribute("value"))
 
     def done(self) -> None:
@@ -148,7 +146,7 @@ def build_report(user: User, name: str) -> tuple[Locator, Locator]:
     """Drop a file, leave out one shop, and report the sums; return the last two nodes."""
     page, preview = user.page, user.form.get_by_test_id("table-preview")
     drag_from_file_browser(page, name, user.area)
-    expect(user.size).to_have_text("6 rows, 4 columns", timeout=PATIENCE_MS)
+    expect(user.size).to_have_text("6 rows, 4 columns")
     expect(user.field("separator")).to_contain_text("Detected: semicolon")
     expect(user.field("decimal")).to_contain_text("Detected: comma")
     expect(preview.get_by_role("cell", name="1250.5")).to_be_visible()
@@ -207,7 +205,7 @@ def test_a_csv_becomes_a_scheduled_report_whose_failure_is_fixed(lab: Lab, page:
     plot = user.add("plot", grouped)
     user.choose("kind", "Bar")
     user.choose("xColumn", "Filiale")
-    expect(user.form.locator(".barlayer .point")).to_have_count(2, timeout=PATIENCE_MS)
+    expect(user.form.locator(".barlayer .point")).to_have_count(2)
     user.done()
     user.area.get_by_test_id("tool-fit").click()
     user.pull_wire(plot, report)
@@ -221,11 +219,11 @@ def test_a_csv_becomes_a_scheduled_report_whose_failure_is_fixed(lab: Lab, page:
     job.get_by_test_id("job-umsatz-open").click()
     job.get_by_test_id("run-now").click()
     last_run = job.get_by_test_id("run").first
-    expect(last_run).to_have_attribute("data-state", "succeeded", timeout=PATIENCE_MS)
+    expect(last_run).to_have_attribute("data-state", "succeeded")
     yesterday = move_runs_back_a_day(lab, "umsatz")
     sales.write_text(NEXT_DAY, "cp1252")
     job.get_by_test_id("run-now").click()
-    expect(last_run).to_have_attribute("data-state", "failed", timeout=PATIENCE_MS)
+    expect(last_run).to_have_attribute("data-state", "failed")
     job.get_by_test_id("job-umsatz-open").click()  # folded, as it is in the morning
 
     # 3. The job panel leads to the node and to the line of the file.
@@ -248,7 +246,7 @@ def test_a_csv_becomes_a_scheduled_report_whose_failure_is_fixed(lab: Lab, page:
     sales.write_text(NEXT_DAY.replace("12,5O", "12,50"), "cp1252")
     past.get_by_test_id("history-retry").click()
     today = datetime.datetime.now().astimezone().date()
-    expect(past.get_by_test_id("history-state")).to_have_text("succeeded", timeout=PATIENCE_MS)
+    expect(past.get_by_test_id("history-state")).to_have_text("succeeded")
     past.get_by_test_id("history-compare").select_option(index=2)
     expect(past.locator(".vgd-history-comparison")).to_contain_text("47 rows")
     picture(page, "report-compared")
@@ -263,7 +261,7 @@ def test_a_csv_becomes_a_scheduled_report_whose_failure_is_fixed(lab: Lab, page:
     for date, cells in ((today, after), (yesterday, before)):
         shown = open_report(jobs, date)
         expect(shown.locator(".tile.table td")).to_have_text(cells)
-    expect(shown.locator(".barlayer .point")).to_have_count(2, timeout=PATIENCE_MS)
+    expect(shown.locator(".barlayer .point")).to_have_count(2)
     picture(page, "report-page")
 
     # 6. The flow opens with the table of the retry pinned.

@@ -79,7 +79,7 @@ def test_two_people_have_one_notebook_open(lab: Lab, page: Page, other_page: Pag
 
     # 3. Who closes the page is gone: at once, or after a minute if the page could not say so.
     other_page.close()
-    expect(mine.get_by_test_id("peer")).to_have_count(0, timeout=120_000)
+    expect(mine.get_by_test_id("peer")).to_have_count(0)
 
 
 def test_a_file_that_changes_under_live_co_editing_is_followed(lab: Lab, page: Page) -> None:

@@ -17,6 +17,10 @@ if TYPE_CHECKING:
 PATIENCE_S = 120
 """Nothing is expected by a time; this only ends a wait that hangs."""
 
+PATIENCE_MS = PATIENCE_S * 1000
+INSTALL_MS = 400_000
+"""For a page that waits for npm."""
+
 SERVER_SETTINGS = {"cluster": {"silent_after_s": 2 * PATIENCE_S}, "healing": {"healing": "off"}}
 """A server neither gives up a slow worker nor treats its flows. No test waits so long: a worker
 that is found lost was not found by its silence."""
@@ -49,6 +53,9 @@ SERVICE_LIMITS = (
     "vgd_kernel.features.deployments.link.CONNECT_LIMIT_S",
     "vgd_kernel.features.deployments.pulse.CONNECT_LIMIT_S",
     "vgd_kernel.features.deployments.trust.TELL_LIMIT_S",
+    "vgd_kernel.features.devices.clones.ANSWER_S",
+    "vgd_kernel.services.confinement.confined_node.STOP_S",
+    "vgd_kernel.services.javascript.direct._END_S",
     "vgd_kernel.features.edge.tables.statements.LIMIT_S",
     "vgd_kernel.features.healing.monitor.ANSWER_LIMIT_S",
     "vgd_kernel.features.healing.remedies.WAIT_S",

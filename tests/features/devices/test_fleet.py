@@ -159,8 +159,7 @@ async def test_the_list_and_its_labels_outlive_restarts(fleet, tmp_path):
     assert await fleet.service.devices("pumps") == []
 
 
-async def test_a_clone_is_refused_whichever_connects_first(fleet, monkeypatch):
-    monkeypatch.setattr(clones, "ANSWER_S", 100)
+async def test_a_clone_is_refused_whichever_connects_first(fleet):
     link = fleet.devices.link("a")
     for disk, identity_of in (("copy", "copy"), ("same-fingerprint", "a")):
         fleet.copy("a", disk)

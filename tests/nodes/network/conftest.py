@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import pytest
+from patience import PATIENCE_S
 from ports import free_port
 from waiting import until
 
@@ -19,8 +20,6 @@ from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.testing.engines import engines
-
-LIMIT_S = 60.0
 
 
 @dataclass
@@ -112,7 +111,7 @@ async def _fetch(port: int, text: str) -> str:
     """Send a request as text and return the whole answer."""
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
     writer.write(text.replace("\n", "\r\n").encode())
-    async with asyncio.timeout(LIMIT_S):
+    async with asyncio.timeout(PATIENCE_S):
         answer = await reader.read()
     writer.close()
     await writer.wait_closed()

@@ -76,10 +76,7 @@ def handle(msg):
 
 
 @pytest.mark.parametrize("confined", [False, True])
-async def test_contexts_state_status_and_errors_are_those_of_a_trusted_node(
-    confined, monkeypatch
-) -> None:
-    monkeypatch.setattr("vgd_kernel.services.confinement.confined_node.STOP_S", 60)
+async def test_contexts_state_status_and_errors_are_those_of_a_trusted_node(confined) -> None:
     async with running(python(EVERYTHING), policy=Policy(confined=confined)) as flow:
         assert await flow.send(3, 0) == [[[3], {"b": 1}, "none"], 2, [[3, 0], {"b": 2}, "none"]]
         (failed,) = flow.caught

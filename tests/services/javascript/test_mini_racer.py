@@ -185,7 +185,6 @@ def test_closing_ends_what_runs_in_another_thread(
     monkeypatch: pytest.MonkeyPatch, misses_the_first_cancel: bool
 ) -> None:
     choose("direct", monkeypatch)
-    monkeypatch.setattr("vgd_kernel.services.javascript.direct._END_S", 60)
     if misses_the_first_cancel:  # as a call does that is just beginning
         cancels = chain([lambda v8: None], repeat(DirectV8.cancel))
         monkeypatch.setattr(DirectV8, "cancel", lambda v8: next(cancels)(v8))

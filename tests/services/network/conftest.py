@@ -5,13 +5,13 @@ import contextlib
 from collections.abc import Callable
 
 import pytest_asyncio
+from patience import PATIENCE_S
 
 from vgd_kernel.model.network import HttpRequest, HttpResponse, HttpRoute
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 
 Handle = Callable[[HttpRequest, HttpResponse], None]
-LIMIT_S = 30
 
 
 class Client:
@@ -25,19 +25,19 @@ class Client:
         self.writer.write("\r\n".join([line, "Host: x", *headers, "", ""]).encode())
 
     async def head(self) -> list[str]:
-        text = await asyncio.wait_for(self.reader.readuntil(b"\r\n\r\n"), LIMIT_S)
+        text = await asyncio.wait_for(self.reader.readuntil(b"\r\n\r\n"), PATIENCE_S)
         return text.decode().split("\r\n")[:-2]
 
     async def answer(self) -> tuple[int, dict[str, str], bytes]:
         first, *lines = await self.head()
         headers = dict(line.split(": ", 1) for line in lines)
         body = await asyncio.wait_for(
-            self.reader.readexactly(int(headers.get("content-length", "0"))), LIMIT_S
+            self.reader.readexactly(int(headers.get("content-length", "0"))), PATIENCE_S
         )
         return int(first.split()[1]), headers, body
 
     async def closed(self) -> bool:
-        return await asyncio.wait_for(self.reader.read(), LIMIT_S) == b""
+        return await asyncio.wait_for(self.reader.read(), PATIENCE_S) == b""
 
 
 @pytest_asyncio.fixture

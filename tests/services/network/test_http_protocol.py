@@ -3,14 +3,12 @@
 import asyncio
 
 import pytest
+from patience import PATIENCE_S
 
 from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.services.network.http_protocol import FlowHttpProtocol, plain_head
 
 pytestmark = pytest.mark.asyncio
-
-
-LIMIT_S = 30
 
 
 @pytest.fixture
@@ -148,7 +146,7 @@ async def test_an_answer_to_a_client_that_left_goes_nowhere(serving):
 
     client = await serving(hold)
     client.ask("GET /x HTTP/1.1")
-    await asyncio.wait_for(came.wait(), LIMIT_S)
+    await asyncio.wait_for(came.wait(), PATIENCE_S)
     client.writer.transport.abort()
     other = await serving(echo)
     other.ask("GET /missing HTTP/1.1")
@@ -160,7 +158,7 @@ async def test_who_waits_when_the_server_closes_is_told(serving):
     came = asyncio.Event()
     client = await serving(lambda request, response: came.set())
     client.ask("GET /x HTTP/1.1")
-    await asyncio.wait_for(came.wait(), LIMIT_S)
+    await asyncio.wait_for(came.wait(), PATIENCE_S)
     serving.stop()
     assert (await client.answer())[::2] == (503, b"Service Unavailable")
 
