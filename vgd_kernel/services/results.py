@@ -8,6 +8,7 @@ missed edit, a changed variable or a node that modifies its input cannot cause a
 from __future__ import annotations
 
 import hashlib
+import os
 import threading
 import time
 from collections import Counter
@@ -20,6 +21,7 @@ from typing import Any
 from vgd_kernel.engine.sizes import estimated_bytes
 from vgd_kernel.model.node import Node
 from vgd_kernel.services.private_values import is_identical, private_copy
+from vgd_kernel.system.live_files import is_database, write_ahead_log
 
 MAX_BYTES = 2**30
 """The limit for all results of a flow and their inputs. The quickest to compute are dropped."""
@@ -60,6 +62,8 @@ def _status(path: Path) -> tuple[int, ...]:
 
 
 def _digest(path: Path) -> bytes:
+    if is_database(path):  # it must not be opened, so it counts as changed
+        return os.urandom(16)
     with path.open("rb") as file:
         return hashlib.file_digest(file, "blake2b").digest()
 
@@ -68,7 +72,7 @@ def _with_journals(paths: Iterable[Path]) -> Iterator[Path]:
     """Yield absolute paths; SQLite commits to its write-ahead log without touching the database."""
     for path in paths:
         yield path.absolute()
-        if (journal := Path(f"{path.resolve()}-wal")).exists():
+        if journal := write_ahead_log(path):
             yield journal
 
 

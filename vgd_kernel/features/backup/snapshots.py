@@ -10,30 +10,21 @@ import contextlib
 import io
 import os
 import sqlite3
-import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
 from vgd_kernel.system.files import without_links
-from vgd_kernel.system.sqlite import opened
-
-SQLITE = b"SQLite format 3\x00"
+from vgd_kernel.system.live_files import SQLITE_HEADER, database_copy
 
 SIDE_FILES = ("-wal", "-shm", "-journal")
 """Endings of what SQLite keeps beside a database; its copy has all that counts of them."""
-
-WAIT_S = 10.0
-"""For a database that a writer holds for itself."""
 
 SMALL_BYTES = 8 * 1024 * 1024
 """A file up to this size is read whole, and again when it changed meanwhile."""
 
 TRIES = 5
-
-PAGES = 4096
-"""Of a database in one step; Ctrl+C is heard between steps."""
 
 
 @dataclass(slots=True)
@@ -65,7 +56,7 @@ def snapshot(path: Path) -> Iterator[Snapshot]:
     """
     with _open(path) as file:
         status = os.fstat(file.fileno())
-        is_database = file.read(len(SQLITE)) == SQLITE
+        is_database = file.read(len(SQLITE_HEADER)) == SQLITE_HEADER
     with _of_database(path, status) if is_database else of_bytes(path) as content:
         yield content
 
@@ -91,15 +82,7 @@ def of_bytes(path: Path) -> Iterator[Snapshot]:
 
 @contextlib.contextmanager
 def _of_database(path: Path, status: os.stat_result) -> Iterator[Snapshot]:
-    with tempfile.TemporaryDirectory(prefix="vgd-backup-") as folder:
-        copy = Path(folder) / "copy.sqlite"
-        # not read-only: such a connection leaves the side files behind that it makes
-        with opened(path, access="rw", wait_s=WAIT_S) as source, opened(copy) as target:
-            # without a transaction, each write of the server would start the copy over
-            source.execute("BEGIN")
-            source.execute("SELECT count(*) FROM sqlite_master").fetchall()
-            target.execute("PRAGMA synchronous=OFF")
-            source.backup(target, pages=PAGES, progress=lambda *_: None)
+    with database_copy(path) as copy:
         if not os.path.samestat(status, path.lstat()):
             raise sqlite3.OperationalError("it was replaced by another file")
         with copy.open("rb") as file:

@@ -16,6 +16,7 @@ from vgd_kernel.features.environments.nodes.python_environment import PythonEnvi
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.model.code_paths import python_paths
 from vgd_kernel.model.python_environment import Entries, declarations, python_sources
+from vgd_kernel.system.live_files import open_content
 
 MOST_BYTES, MOST_FILES = 100_000_000, 2000
 """Of the files of one bundle; the server's store keeps them with the revision."""
@@ -92,7 +93,8 @@ def collect(
                     f"The flow's files exceed {MOST_BYTES // 10**6} MB or {MOST_FILES:,} files (at "
                     f"{name}). List fewer, or publish them as a package."
                 )
-            files[name] = cache.put(data := file.read_bytes())
+            with open_content(file) as content:
+                files[name] = cache.put(data := content.read())
         except OSError as error:
             raise PackageError(f"{name} cannot be included with the flow: {error}.") from None
         if file.suffix == ".py":

@@ -28,17 +28,12 @@ from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.settings import Settings, secrets_folder
 from vgd_kernel.system.files import delete_locked, lock_file, locked, write_private
+from vgd_kernel.system.live_files import file_digest
 
 DAY_S = 86400
 
 _TAG = b"Signature: 8a477f597d28d172789f06886806bc55\n"
 """Keeps the folder out of backups."""
-
-
-def file_digest(path: Path) -> str:
-    """Return the SHA-256 of a file."""
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,4 +162,4 @@ class Cache:
         return count
 
 
-__all__ = ("DAY_S", "Cache", "file_digest")
+__all__ = ("DAY_S", "Cache")

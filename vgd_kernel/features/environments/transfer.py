@@ -9,10 +9,11 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Protocol
 
-from vgd_kernel.features.environments.cache import Cache, file_digest
+from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.index import download
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.uv import PackageError
+from vgd_kernel.system.live_files import file_digest
 
 SMALLEST_CHUNK, LARGEST_CHUNK = 16 << 10, 1 << 20
 CHUNK_S = 0.5

@@ -11,6 +11,7 @@ from vgd_kernel.features.jobs.mail import MOST_BYTES, Attachment
 from vgd_kernel.features.jobs.model import Enclosure
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.system.live_files import open_content
 
 
 def enclose(
@@ -71,7 +72,7 @@ def file_stem(name: str) -> str:
 
 def _beginning(path: Path) -> bytes:
     """Return a file; of one that is too large only enough to see that."""
-    with path.open("rb") as file:
+    with open_content(path) as file:
         return file.read(MOST_BYTES + 1)
 
 

@@ -6,6 +6,7 @@ import glob
 import json
 import re
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,7 @@ from vgd_kernel.model.python_environment import declarations, python_sources
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.secretless import without_secrets
 from vgd_kernel.model.wiring import wires_of
+from vgd_kernel.system.live_files import write_ahead_log
 
 _COSMETIC = frozenset({"x", "y", "w", "h", "g", "l", "z", "wires", "name", "info", "icon"})
 _RUNS_CODE = frozenset({"function", "python", "link call"})
@@ -145,6 +147,9 @@ class Graph:
                 if (folder / name).is_file():
                     status = (folder / name).stat()
                     stamps[name] = [status.st_size, status.st_mtime_ns]
+                    with suppress(FileNotFoundError):  # its last connection has just closed
+                        if (log := write_ahead_log(folder / name)) and log.stat().st_size:
+                            stamps[name] += [log.stat().st_size, log.stat().st_mtime_ns]
         return stamps
 
     def behavior(self, id: str) -> Any:

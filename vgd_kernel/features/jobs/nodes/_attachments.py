@@ -15,6 +15,7 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import absolute_file
 from vgd_kernel.model.libraries import import_failure
+from vgd_kernel.system.live_files import open_content
 
 
 def of_payload(msg: Message, title: str, table_suffix: str, ctx: Context) -> list[Attachment]:
@@ -57,7 +58,7 @@ def _read(path: Path, shown: str) -> Attachment:
     if not path.is_file():
         raise FlowError(f"The attachment {shown} was not found, or is not a file. Check the path.")
     try:
-        with path.open("rb") as file:
+        with open_content(path) as file:
             return Attachment(path.name, file.read(MOST_BYTES + 1))  # enough to exceed the limit
     except OSError as error:
         raise FlowError(f"The attachment {shown} cannot be read: {error.strerror}.") from None

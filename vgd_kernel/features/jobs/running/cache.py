@@ -18,6 +18,7 @@ from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.run_variables import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
+from vgd_kernel.system.live_files import file_digest
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
@@ -114,9 +115,7 @@ def key_of(
                 f"{notebook.parent}. Correct the node's input files."
             )
         for file in files:
-            with file.open("rb") as content:
-                digest = hashlib.file_digest(content, "sha256").hexdigest()
-            whole.update(f"{file.relative_to(notebook.parent)}\0{digest}\0".encode())
+            whole.update(f"{file.relative_to(notebook.parent)}\0{file_digest(file)}\0".encode())
     return whole.hexdigest()
 
 

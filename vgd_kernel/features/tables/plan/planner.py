@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.system.address_space import address_limit_bytes
+from vgd_kernel.system.live_files import first_bytes
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes._planning import Waiting, Write
@@ -148,8 +149,7 @@ def _format_if_large(paths: Sequence[Path], options: Options, min_rows: int) -> 
     if not min_rows or size < min_rows / 4:
         return ""
     largest = max(sizes, key=sizes.__getitem__)
-    with largest.open("rb") as file:
-        start = file.read(2**16)
+    start = first_bytes(largest, 2**16)
     if start.startswith(b"PAR1"):
         from pyarrow import parquet
 

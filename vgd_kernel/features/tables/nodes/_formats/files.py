@@ -34,10 +34,11 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     quoted,
 )
 from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
+from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
 
 _MARKS: dict[bytes, Format] = {
     b"PK\x03\x04": "excel", b"\xd0\xcf\x11\xe0": "excel", b"PAR1\x15": "parquet",
-    b"ARROW1\0": "feather", b"FEA1": "feather", b"SQLite format 3\0": "sqlite",
+    b"ARROW1\0": "feather", b"FEA1": "feather", SQLITE_HEADER: "sqlite",
 }  # fmt: skip
 _OTHERS = {
     rb"%PDF-": "a PDF",
@@ -121,8 +122,7 @@ def read_file(source: Source, options: Options) -> Reading:
 
 
 def _format_of(source: Source, options: Options) -> Format:
-    with source.path.open("rb") as file:
-        start = file.read(4096)
+    start = first_bytes(source.path, 4096)
     text = start.lstrip(b"\xef\xbb\xbf\xff\xfe\0").replace(b"\0", b"")
     if not text.strip() and len(start) < 4096:
         raise TableError("the file is empty. Check the program that wrote it.")

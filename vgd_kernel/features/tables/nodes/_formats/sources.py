@@ -23,6 +23,7 @@ from vgd_kernel.model.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.folders import current
 from vgd_kernel.model.guard import Guard
 from vgd_kernel.system.http import limited
+from vgd_kernel.system.live_files import first_bytes
 
 SUFFIXES: dict[str, Format] = {
     **dict.fromkeys((".csv", ".tsv", ".tab", ".txt"), "csv"),
@@ -258,8 +259,7 @@ def _saved(
 
 
 def _unpacked(source: Source, scratch: Path, options: Options) -> Iterator[Source]:
-    with source.path.open("rb") as file:
-        start = file.read(8)
+    start = first_bytes(source.path, 8)
     opener: Any = next((each for mark, each in _PACKED.items() if start.startswith(mark)), None)
     try:
         if opener is not None:

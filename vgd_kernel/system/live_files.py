@@ -1,0 +1,103 @@
+"""Reads a user's file that may be an SQLite database in use.
+
+Such a file must not be opened like others. Its latest commits are in the write-ahead log, and
+closing it drops every POSIX lock that the process holds on it. Another process then deletes the log
+that this one still commits to (https://sqlite.org/howtocorrupt.html).
+"""
+
+from __future__ import annotations
+
+import errno
+import hashlib
+import sqlite3
+import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from io import BufferedReader
+from pathlib import Path
+
+from vgd_kernel.system.paths import file_uri
+from vgd_kernel.system.sqlite import opened
+
+SQLITE_HEADER = b"SQLite format 3\0"
+
+_MIN_PAGE_BYTES = 512
+_PAGES_PER_STEP = 4096
+"""Ctrl+C is handled between the steps of a copy."""
+
+
+def write_ahead_log(path: Path) -> Path | None:
+    """Return the log of a database, if it has one; a commit changes only that file."""
+    log = Path(f"{path.resolve()}-wal")
+    try:
+        return log if log.is_file() else None
+    except OSError:  # the name is too long
+        return None
+
+
+def is_database(path: Path) -> bool:
+    """Ask SQLite, which closes a file without dropping locks, and here takes none itself."""
+    size_bytes = path.stat().st_size
+    if not size_bytes or size_bytes % _MIN_PAGE_BYTES:
+        return False
+    uri = f"{file_uri(path.absolute())}?mode=ro&immutable=1"
+    try:
+        with closing(sqlite3.connect(uri, uri=True)) as connection:
+            connection.execute("PRAGMA schema_version")
+    except sqlite3.Error as error:
+        return error.sqlite_errorcode == sqlite3.SQLITE_CORRUPT  # also during a commit
+    return True
+
+
+def first_bytes(path: Path, count: int) -> bytes:
+    """Return the start of a file, to detect its format; of a database, only `SQLITE_HEADER`."""
+    if is_database(path):
+        return SQLITE_HEADER[:count]
+    with path.open("rb") as file:
+        return file.read(count)
+
+
+@contextmanager
+def database_copy(path: Path) -> Iterator[Path]:
+    """Yield a temporary copy of a database with all of its commits.
+
+    Raises:
+        sqlite3.Error: It is damaged, or stays locked.
+    """
+    with tempfile.TemporaryDirectory(prefix="vgd-database-") as folder:
+        copy = Path(folder) / "copy.sqlite"
+        # not read-only: such a connection leaves the side files that it creates behind
+        with opened(path, access="rw") as source, opened(copy) as target:
+            source.execute("BEGIN")  # otherwise each write of another connection restarts the copy
+            source.execute("SELECT count(*) FROM sqlite_master").fetchall()
+            target.execute("PRAGMA synchronous=OFF")
+            source.backup(target, pages=_PAGES_PER_STEP, progress=lambda *_: None)
+        yield copy
+
+
+@contextmanager
+def open_content(path: Path) -> Iterator[BufferedReader]:
+    """Open a file for reading; a database with a write-ahead log is read from a complete copy.
+
+    Raises:
+        OSError: It cannot be read.
+    """
+    with ExitStack() as stack:
+        if write_ahead_log(path) and is_database(path):
+            try:
+                path = stack.enter_context(database_copy(path))
+            except sqlite3.Error as error:
+                raise OSError(errno.EIO, str(error), str(path)) from error
+        yield stack.enter_context(path.open("rb"))
+
+
+def file_digest(path: Path) -> str:
+    """Return the SHA-256 of what `open_content` reads."""
+    with open_content(path) as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+__all__ = (
+    "SQLITE_HEADER", "database_copy", "file_digest", "first_bytes", "is_database", "open_content",
+    "write_ahead_log",
+)  # fmt: skip
