@@ -23,6 +23,7 @@ _TYPES = {
 """By the beginning of the name of an Arrow type; the first match counts."""
 
 NUMERIC = re.compile(r"(?i)\w*INT(EGER)?\b|DECIMAL|NUMERIC|DOUBLE|FLOAT|REAL")
+TEMPORAL = re.compile(r"(?i)DATE|TIMESTAMP")
 
 
 class Incoming(NamedTuple):
@@ -43,7 +44,7 @@ class Incoming(NamedTuple):
     zones: Sequence[str] = ()
 
     def check_types(self, stored: Mapping[str, str]) -> None:
-        """Raise `SqlError` if the stored type of a column would change a code or a number."""
+        """Raise `SqlError` if the stored type of a column would change a code, number or date."""
         types = {name.lower(): type for name, type in stored.items()}
         is_arrow = hasattr(self.data, "schema")
         for at, (name, own) in enumerate(self.columns.items()):
@@ -55,6 +56,8 @@ class Incoming(NamedTuple):
                 effect, changes = "round", lambda x: float(x) != x
             elif is_arrow and type == "BOOLEAN" and NUMERIC.match(own):  # only DuckDB converts
                 effect, changes = "store true for", lambda x: x not in (0, 1)
+            elif is_arrow and own == "TEXT" and TEMPORAL.match(type):  # 03/02/24 is in the year 3
+                effect, changes = "misread", lambda x: re.match(r"\s*\d\d?\D", str(x))
             else:
                 continue
             for cell in self.data[at].to_pylist() if is_arrow else (row[at] for row in self.data):
@@ -216,4 +219,13 @@ def _cells(column: str, array: Any, type: str, engine: Engine) -> list[Any]:
     return list(map(plain, cells))
 
 
-__all__ = ("NUMERIC", "Bound", "Incoming", "bind", "is_table", "keeping_types", "quoted")
+__all__ = (
+    "NUMERIC",
+    "TEMPORAL",
+    "Bound",
+    "Incoming",
+    "bind",
+    "is_table",
+    "keeping_types",
+    "quoted",
+)

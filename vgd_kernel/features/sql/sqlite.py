@@ -18,7 +18,7 @@ import sqlite_vec
 
 from vgd_kernel.features.documents.vectors.statements import ALIAS, bound, unshadowed
 from vgd_kernel.features.sql.functions import ModelFunctions
-from vgd_kernel.features.sql.incoming import Incoming, quoted
+from vgd_kernel.features.sql.incoming import TEMPORAL, Incoming, quoted
 from vgd_kernel.features.sql.model import (
     Database,
     SqlError,
@@ -34,6 +34,7 @@ from vgd_kernel.features.sql.time_order import (
     compare_times,
 )
 from vgd_kernel.features.sql.zones import LOCAL_TIME, as_written, local_time, with_local_times
+from vgd_kernel.features.tables.stored_times import with_stored_time_format
 from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.sqlite_locks import locks_are_shared, shared_vfs
@@ -206,7 +207,10 @@ class SqliteDriver:
         table.check_types({name: type or "" for name, type in stored})
         marks = ", ".join("?" * len(table.columns))
         insert = f"INSERT INTO {target} ({table.names}) VALUES ({marks})"  # noqa: S608 - quoted
-        self._connection.executemany(insert, table.data)
+        columns = enumerate(table.columns.items())
+        times = {at: quoted(name) for at, (name, type) in columns if TEMPORAL.match(type)}
+        rows = with_stored_time_format(table.data, self._connection, target, times)
+        self._connection.executemany(insert, rows)
 
     @contextlib.contextmanager
     def _unsealed(self) -> Iterator[None]:

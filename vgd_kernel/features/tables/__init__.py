@@ -21,6 +21,7 @@ ambiguous values stay text. Its warnings travel with the message to the report.
 - `columns`: ``col``, formulas as Python expressions. `sugar`: the node methods that take them.
 - `publishing`: the service through which nodes write reports and files.
 - `stray_text`: numbers in text columns, for *sql* and *predict*.
+- `stored_times`: the time format of appends to SQLite, also for *sql*.
 - `exporting`: a table or a chart as a file, for email attachments.
 """
 
@@ -35,6 +36,7 @@ FEATURE = Feature(
         "nodes._page.plotly_script",
         "nodes.plot",
         "pdf",
+        "stored_times",
         "stray_text",
     ),
     public=("columns:col",),

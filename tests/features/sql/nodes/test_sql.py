@@ -551,6 +551,36 @@ def test_sqlite3_in_the_same_process_loses_no_rows_and_holds_its_locks(stack):
     assert [row["id"] for row in desk.rows()] == [1, 2, 3, 4, 5, 6, 7]
 
 
+@pytest.mark.parametrize("time", ["", "T00:00:00", " 00:00:00"])
+def test_both_nodes_append_times_in_the_stored_format(stack, time):
+    own = stack.enter_context(contextlib.closing(sqlite3.connect("days.db")))
+    own.executescript(
+        f"CREATE TABLE t(d UNIQUE); INSERT INTO t VALUES (NULL), ('2024-01-01{time}')"
+    )
+    desk, flow = Desk(stack, file="days.db", table="t"), Flow()
+    days = pd.DataFrame({"d": pd.to_datetime(["2024-01-02", None, "2024-01-03"])})
+    desk.rows("", days[:2])
+    flow.write_table("days.db", sheet="t", append=True, id="node").debug(id="out")
+    call(stack.enter_context(flow.run()), payload=days[1:])
+    stored = own.execute("SELECT d FROM t WHERE d NOT NULL ORDER BY d").fetchall()
+    assert stored == [(f"2024-01-0{day}{time}",) for day in (1, 2, 3)]
+    assert "UNIQUE" in desk.ask("", [{"d": date(2024, 1, 1)}])["error"]["message"]
+
+
+def test_duckdb_does_not_take_a_day_for_the_year(stack):
+    desk = Desk(stack, engine="duckdb", setup="CREATE TABLE t(d DATE)", table="t")
+    assert 'misread "03/02/24"' in desk.ask("", [{"d": "03/02/24"}])["error"]["message"]
+    assert desk.ask("", [{"d": "2024-02-03"}])["sql"]["changed"] == 1
+
+
+def test_decimals_in_a_table_of_an_earlier_version_are_read_and_appended_to(stack):
+    with contextlib.closing(sqlite3.connect("old.db")) as old:
+        old.executescript('CREATE TABLE "t" ("m" DECIMAL(38, 2)); INSERT INTO t VALUES (10.0)')
+    desk = Desk(stack, file="old.db")
+    desk.rows("", pd.DataFrame({"m": [Decimal("0.10")]}), table="t")
+    assert desk.rows("SELECT m * 1.0 / 4 AS m FROM t") == [{"m": 2.5}, {"m": 0.025}]
+
+
 def test_days_that_pandas_has_stored_are_found(stack):
     with contextlib.closing(sqlite3.connect("days.db")) as own:
         pd.DataFrame({"d": pd.date_range("2024-01-30", periods=3)}).to_sql("t", own)

@@ -15,6 +15,8 @@ from typing import Any
 import pandas as pd
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
+from vgd_kernel.features.tables.stored_times import with_stored_time_format
+
 FORMULA = r"^('*[=+\-@\t\r])"
 """How a cell begins that a spreadsheet would calculate (OWASP, "CSV Injection"), or that has been
 guarded already. An apostrophe goes before it, which *read table* takes away again."""
@@ -137,6 +139,8 @@ def write_rows(
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
     database.execute(f"CREATE TABLE IF NOT EXISTS {table} ({', '.join(columns)})")
+    times = {at: sql_name(n) for at, n in enumerate(frame.columns) if frame[n].dtype.kind == "M"}
+    rows = with_stored_time_format(rows, database, table, times)
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))
     database.executemany(f"INSERT INTO {table} ({names}) VALUES ({places})", rows)  # noqa: S608 - names are quoted
 

@@ -18,6 +18,7 @@ from typing import Any
 import pandas as pd
 import pyarrow as pa
 
+from vgd_kernel.features.tables import stored_times
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes import _helpers
 from vgd_kernel.features.tables.nodes._columns import stray_word_columns
@@ -287,7 +288,8 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
     if target.parent != Path():
         imports.append("from pathlib import Path")
         lines.insert(0, f"Path({path}).parent.mkdir(parents=True, exist_ok=True)")
-    return PandasCode(lines, imports=[*imports, *definitions(lines, script_writing)], hands_on=True)
+    imports += definitions(lines, script_writing, stored_times)
+    return PandasCode(lines, imports=imports, hands_on=True)
 
 
 __all__ = ("FORMULA", "GUARD", "Style", "pandas_code", "plain", "write")
