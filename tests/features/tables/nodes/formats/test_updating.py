@@ -28,6 +28,11 @@ DAY = pd.Timestamp("2024-01-31").as_unit("us")
 ROWS = pd.DataFrame({"shop": ["=A", "<ö>"], "day": DAY, "n": [1.5, 2]})
 
 
+def workbook_in(name, **options):
+    with Path(name).open("rb") as file:  # older versions of openpyxl leave it open
+        return openpyxl.load_workbook(file, **options)
+
+
 @pytest.fixture(autouse=True)
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
@@ -73,7 +78,7 @@ def test_other_sheets_stay_byte_for_byte(sheet: str, before: dict[str, bytes]) -
         after[name] == before[name] for name in before if "sheet2" in name or "chart" in name
     )
     assert_frame_equal(read_table("b.xlsx", Options(sheet=sheet)).frame, ROWS)
-    cell = openpyxl.load_workbook("b.xlsx", data_only=True)["Notes"]["A1"]
+    cell = workbook_in("b.xlsx", data_only=True)["Notes"]["A1"]
     assert (cell.value, cell.font.italic, cell.number_format) == (7, True, "0.000")
     store(ROWS, sheet=sheet)
     assert parts()["xl/styles.xml"] == after["xl/styles.xml"]
@@ -86,7 +91,7 @@ def test_what_would_damage_a_workbook_is_refused(before: dict[str, bytes]) -> No
         store(ROWS[["n"]], sheet="Data")
     assert parts() == before
     store(ROWS, sheet="Data", appends=True)
-    assert openpyxl.load_workbook("b.xlsx")["Data"].tables["Sales"].ref == "A1:C4"
+    assert workbook_in("b.xlsx")["Data"].tables["Sales"].ref == "A1:C4"
 
 
 def test_several_nodes_write_to_one_file_at_once() -> None:
@@ -98,7 +103,7 @@ def test_several_nodes_write_to_one_file_at_once() -> None:
     with flow.run() as run:
         run.send("go", {"payload": ROWS})
         assert run.wait(120)
-    assert sorted(openpyxl.load_workbook("b.xlsx").sheetnames) == list("ABCD")
+    assert sorted(workbook_in("b.xlsx").sheetnames) == list("ABCD")
     assert len(pd.read_csv("log.csv")) == 8
 
 
