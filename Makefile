@@ -68,7 +68,8 @@ screenshots: $(STAMPS)/install tools ## regenerate the guide's images in noteboo
 build: $(STAMPS)/install ## build wheel and sdist into dist/
 	$(BIN)/python -m build
 
-fix: $(STAMPS)/install ## format the code and apply the linters' fixes
+fix: $(STAMPS)/install ## format the code, apply the linters' fixes and regenerate the stubs
+	$(BIN)/python tests/tools/stubs.py
 	$(BIN)/ruff check --fix . ; $(BIN)/ruff format . ; npm run --silent fix
 
 lock: ## update requirements.lock and package-lock.json from pyproject.toml and package.json

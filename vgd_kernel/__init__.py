@@ -8,33 +8,9 @@ from __future__ import annotations
 
 import importlib
 import sys
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from vgd_kernel._moved_modules import MovedModules
-
-if TYPE_CHECKING:  # for editors only; at run time `Feature.public` decides
-    from vgd_kernel.features.deployments.notebook.deployment import Deployment as Deployment
-    from vgd_kernel.features.deployments.notebook.deployment import deployments as deployments
-    from vgd_kernel.features.documents.notebook import VectorStore as VectorStore
-    from vgd_kernel.features.hub.notebook.sharing import shared_with_me as shared_with_me
-    from vgd_kernel.features.hub.notebook.sharing import shares as shares
-    from vgd_kernel.features.hub.notebook.usage import usage as usage
-    from vgd_kernel.features.jobs.notebook.job import Job as Job
-    from vgd_kernel.features.jobs.notebook.job import jobs as jobs
-    from vgd_kernel.features.jobs.notebook.job import schedule as schedule
-    from vgd_kernel.features.jobs.notebook.result import output as output
-    from vgd_kernel.features.jobs.notebook.result import result as result
-    from vgd_kernel.features.mesh.notebook import mesh as mesh
-    from vgd_kernel.features.serving.notebook import ModelRegistry as ModelRegistry
-    from vgd_kernel.features.tables.columns import col as col
-    from vgd_kernel.model.builder.messages import expr as expr
-    from vgd_kernel.model.builder.messages import msg as msg
-    from vgd_kernel.notebook.flow import Flow as Flow
-    from vgd_kernel.notebook.live_run import LiveRun as LiveRun
-    from vgd_kernel.notebook.node_types import node as node
-    from vgd_kernel.notebook.server import connect as connect
-
-    __version__: str
 
 sys.meta_path.append(MovedModules())
 

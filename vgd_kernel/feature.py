@@ -142,7 +142,7 @@ def extended(base: type, part: str) -> type:
 
     A feature comes before those that it requires in the method resolution order, so it may
     override their methods, or inherit from their subclasses. Type checkers cannot follow this, so
-    `vgd_kernel.assembled` spells the result out for them.
+    ``make fix`` writes the result to ``assembled.pyi`` for them.
 
     Args:
         base: The core class.

@@ -19,7 +19,7 @@ import vgd_kernel as vgd
 from vgd_kernel import Flow, col, expr, msg
 from vgd_kernel.features.jobs.notebook.job import trigger_of
 from vgd_kernel.model import installed
-from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES, methods
+from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, methods
 from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.nodes.function.switch import Operator
@@ -412,12 +412,6 @@ def test_every_type_has_a_documented_method_that_stores_the_defaults_of_the_pale
         )
         entry = method().entry
         assert {key: entry[key] for key in signature.defaults} == signature.defaults, type
-
-
-def test_the_generators_of_code_know_which_names_are_taken():
-    flow = Flow()
-    for owner, known in ((flow, FLOW_ATTRIBUTES), (flow.debug(), NODE_ATTRIBUTES)):
-        assert {name for name in object.__dir__(owner) if name[0] != "_"} == known
 
 
 def test_a_type_that_is_added_later_has_a_method_too():

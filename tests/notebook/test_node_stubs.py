@@ -10,8 +10,8 @@ import sys
 from pathlib import Path
 from types import SimpleNamespace
 
-import node_stubs
 import pytest
+import stubs
 from IPython.core.completer import provisionalcompleter
 from IPython.core.interactiveshell import InteractiveShell
 
@@ -23,7 +23,7 @@ from vgd_kernel.notebook import completion
 ROOT = Path(__file__).parents[2]
 
 
-def test_the_stub_is_current():
+def test_the_generated_files_are_current():
     def without_docstrings(text: str) -> list[str]:
         tree = ast.parse(text)
         for node in ast.walk(tree):
@@ -31,9 +31,10 @@ def test_the_stub_is_current():
                 node.body = [ast.Pass()]
         return ast.unparse(tree).splitlines()
 
-    assert without_docstrings(node_stubs.STUB.read_text("utf-8")) == without_docstrings(
-        node_stubs.stub_text()
-    ), "Run python tests/tools/node_stubs.py."
+    for path, text in stubs.generated().items():
+        assert without_docstrings(path.read_text("utf-8")) == without_docstrings(text), (
+            f"{path.name} is out of date. Run `make fix`."
+        )
 
 
 PROGRAM = """from datetime import timedelta

@@ -27,7 +27,7 @@ from vgd_kernel.notebook.needed_code import (
 )
 
 if TYPE_CHECKING:
-    from vgd_kernel.assembled import OutputMethods
+    from vgd_kernel.node_stubs import OutputMethods
     from vgd_kernel.notebook.flow import Flow
 else:
     OutputMethods = object

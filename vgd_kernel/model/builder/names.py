@@ -7,27 +7,13 @@ import re
 from collections.abc import Container, Iterable, Mapping
 from difflib import get_close_matches
 
+from vgd_kernel.model.builder.attributes import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import Registry
 
 SUFFIX = "_node"
 """Ends the name of a node method if the object has another attribute of that name."""
-
-FLOW_ATTRIBUTES = frozenset("""
-    acall add adopt amap anchor_file apply assist at_revision by_id call canonical canvas chat check
-    commit connect deploy diff drawing edits entries entry find from_json from_notebook from_snippet
-    gather group hand_over input insert inspection install_packages is_taken live load map name
-    node observe offer
-    output path pin place promote record registry remove replace restore revision revision_key
-    revisions run run_part save save_for_jobs schedule serve set_history settle share source_file
-    state stop svg take_edits test to_airflow to_argo to_json to_langgraph to_notebook to_python
-    to_snippet unpin unshare unwire update wire
-""".split())  # fmt: skip # noqa: SIM905
-NODE_ATTRIBUTES = frozenset(
-    {"config", "configure", "entry", "flow", "id", "move", "port", "remove", "set"}
-)
-"""What a flow and a node have besides node methods, for the generators of code."""
 
 
 def attribute_name(method: str, taken: Container[str]) -> str:
