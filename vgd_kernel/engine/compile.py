@@ -16,12 +16,12 @@ from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.graph import missing_target, unknown_type
-from vgd_kernel.model.graphs import GRAPH_TYPE, cut_graphs
+from vgd_kernel.model.graphs import cut_graphs
 from vgd_kernel.model.guests import Guest
 from vgd_kernel.model.limits import check_limits
 from vgd_kernel.model.literal_secrets import conceal_literals
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
-from vgd_kernel.model.registry import Registry, has_type
+from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.model.wiring import wires_of
 
@@ -114,7 +114,7 @@ def compile_flow(
             are other objects than they were.
         stopped: Ids of nodes of the kept plan.
     """
-    flow = cut_graphs(expand(document))
+    flow = cut_graphs(expand(document), registry)
     environment = Environment(flow, process_environment)
     configs = Configs()
     findings: dict[str, tuple[Problem, ...]] = {}
@@ -233,10 +233,10 @@ def _is_single(plan: Plan, entry: Mapping[str, Any], registry: Registry) -> bool
     before = plan.flow.nodes.get(entry["id"])
     if before is None or any(before.get(key) != entry.get(key) for key in ("type", "z", "g")):
         return False
-    if entry["type"].startswith((SUBFLOW_PREFIX, "link ")) or has_type(entry, GRAPH_TYPE):
+    if entry["type"].startswith((SUBFLOW_PREFIX, "link ")):
         return False
     cls = registry.get(entry["type"])
-    return cls is None or not cls.spec.config
+    return cls is None or not (cls.spec.config or "graph" in cls.spec.roles)
 
 
 def _configured(

@@ -71,7 +71,7 @@ class Outcome:
 
 
 class GraphSteps:
-    """The steps of one ``langgraph`` node; implements `vgd_kernel.model.graphs.StepReports`."""
+    """The steps of one graph; implements `vgd_kernel.model.graphs.StepReports`."""
 
     def __init__(self, world: World, start: str) -> None:
         """Take the run and the id of the node."""

@@ -402,7 +402,7 @@ class NodeContext(Cooperating):
         return found
 
     def graph_steps(self) -> GraphSteps:
-        """Return what runs the steps behind this ``langgraph`` node."""
+        """Return what runs the steps of the graph that this node starts."""
         return GraphSteps(self._world, self.id)
 
     # `vgd_kernel.model.witness.WitnessContext`

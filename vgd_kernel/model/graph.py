@@ -17,7 +17,6 @@ from vgd_kernel.model.cases import check_cases
 from vgd_kernel.model.checks.agents import check_agents
 from vgd_kernel.model.checks.configs import check_configs
 from vgd_kernel.model.checks.cuts import check_cuts
-from vgd_kernel.model.checks.graphs import check_graphs
 from vgd_kernel.model.checks.links import check_links
 from vgd_kernel.model.checks.loops import check_loops
 from vgd_kernel.model.checks.reach import check_reach
@@ -51,7 +50,6 @@ CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
     check_secrets,
     check_pins,
     check_cuts,
-    check_graphs,
 )
 """What looks at the flow as a whole, in the order of its findings."""
 

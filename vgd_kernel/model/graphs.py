@@ -1,32 +1,23 @@
-"""Graphs: the part of a flow that a ``langgraph`` node runs step by step.
+"""Graphs: parts of a flow that a node with the role ``graph`` runs step by step.
 
-The steps are the nodes that it leads to inside its group, or else its subflow or tab. They stay
-nodes of the run, with their counters, statuses and breakpoints, but the wires between them become
-the edges of the graph. `cut_graphs` leads each of their outputs to a hidden ``graph step`` node,
-which reports to the graph and hands messages on to the wires that leave it.
+The steps stay nodes of the run, but the wires between them become the edges of the graph. The node
+type decides which nodes are steps, and `vgd_kernel.engine.graph_steps` runs them for it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, replace
-from typing import Any, Literal, Protocol, runtime_checkable
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Protocol
 
-from vgd_kernel.model.context import Context
-from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.expand import STATUS_TYPE, Expanded
-from vgd_kernel.model.flow import Entry
+from vgd_kernel._moved_modules import keep_moved_names
+from vgd_kernel.model.expand import Expanded
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.node import Receive
-from vgd_kernel.model.registry import has_type, installed
-
-GRAPH_TYPE, STEP_TYPE = "langgraph", "graph step"
+from vgd_kernel.model.registry import Registry, installed
+from vgd_kernel.model.type_names import RESERVED
 
 DONE = -1
-"""In place of a port: the ``graph step`` node hears that its step is done with a message."""
-
-Durability = Literal["auto", "step", "exit"]
-Source = Literal["drawn", "import", "code"]
+"""In place of a port: the step is done with a message."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +25,7 @@ class GraphShape:
     """The nodes and edges of a drawn graph.
 
     Attributes:
-        start: Id of its ``langgraph`` node.
+        start: Id of the node that runs it.
         edges: For the start and each step, the steps that each of its outputs leads to.
     """
 
@@ -62,179 +53,23 @@ class GraphShape:
         return sources
 
 
-@dataclass(frozen=True, slots=True)
-class GraphSettings:
-    """What a ``langgraph`` node says; see its fields."""
-
-    source: Source
-    graph: str
-    code: str
-    durability: Durability
-    most_steps: int
-    most_threads: int
-    at_once: int
-    context: Mapping[str, Any] = field(default_factory=dict)
-    configurable: Mapping[str, Any] = field(default_factory=dict)
-
-
-def reserved_keys(configurable: Mapping[str, Any]) -> str:
-    """Return the keys, as text, by which a ``configurable`` would reach into other threads."""
-    own = ("thread_id", "checkpoint_id", "checkpoint_ns", "checkpoint_map")
-    return ", ".join(key for key in map(str, configurable) if key in own or key.startswith("__"))
-
-
 class StepReports(Protocol):
-    """What a ``langgraph`` node shares with the ``graph step`` nodes of its steps."""
+    """What the start of a graph shares with the hidden nodes behind its steps."""
 
     def report(self, step: str, port: int, msg: Message) -> None:
         """Take a message that a step has sent, or is `DONE` with."""
 
 
-@runtime_checkable
-class Graphs(Protocol):
-    """Runs graphs by LangGraph."""
-
-    def open(self, ctx: Context, settings: GraphSettings) -> Receive:
-        """Take up the threads of a node, and return what begins one with a message."""
-
-
-def is_drawn(entry: Mapping[str, Any]) -> bool:
-    """Tell whether an entry is a ``langgraph`` node whose graph is drawn, not written in Python."""
-    return has_type(entry, GRAPH_TYPE) and source_of(entry) == "drawn"
+def cut_graphs(flow: Expanded, registry: Registry | None = None) -> Expanded:
+    """Return a flow with its ``graphs``, and without the wires between their steps."""
+    registry = registry or installed()
+    types = dict.fromkeys(entry["type"] for entry in flow.nodes.values() if not entry.get("d"))
+    for cls in dict.fromkeys(registry.get(type) for type in types if type not in RESERVED):
+        if cls is not None and "graph" in cls.spec.roles:
+            flow = cls._cut_graphs(flow)
+    return flow
 
 
-def source_of(entry: Mapping[str, Any]) -> str:
-    """Return where the graph of a node comes from; its other fields tell when it does not say."""
-    implied = "import" if entry.get("graph") else "code" if entry.get("code") else "drawn"
-    return str(entry.get("source") or implied)
+keep_moved_names(__name__)
 
-
-def find_graphs(flow: Expanded) -> dict[str, GraphShape]:
-    """Return the drawn graphs of a flow by the ids of their starts; a node is in one at most."""
-    graphs: dict[str, GraphShape] = {}
-    taken: set[str] = set()
-    for id, entry in flow.nodes.items():
-        if is_drawn(entry) and not entry.get("d"):
-            graphs[id] = _shape(flow, id, taken)
-            taken.update(graphs[id].edges)
-    return graphs
-
-
-def _shape(flow: Expanded, start: str, taken: set[str]) -> GraphShape:
-    home = next(_surroundings(flow, flow.nodes[start]), "")
-
-    def is_step(id: str) -> bool:
-        entry = flow.nodes.get(id)
-        if entry is None or id in taken or entry.get("d") or entry["type"] == STATUS_TYPE:
-            return False
-        return not is_drawn(entry) and home in _surroundings(flow, entry)
-
-    edges: dict[str, tuple[tuple[str, ...], ...]] = {}
-    pending = [start]
-    while pending:
-        id = pending.pop()
-        if id not in edges:
-            edges[id] = tuple(tuple(filter(is_step, port)) for port in _ports(flow.nodes[id]))
-            pending += (target for port in edges[id] for target in port)
-    return GraphShape(start, edges)
-
-
-def _surroundings(flow: Expanded, entry: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the ids of the groups, subflow instances and the tab around a node, innermost first."""
-    seen: set[str] = set()
-    while True:
-        group = str(entry.get("g") or "")
-        id = group if group in flow.groups and group not in seen else str(entry.get("z") or "")
-        if id in seen:
-            return
-        seen.add(id)
-        yield id
-        entry = flow.groups.get(id) or flow.nodes.get(id) or {"z": id}
-
-
-def _ports(entry: Mapping[str, Any]) -> list[list[str]]:
-    wires = entry.get("wires")
-    return [
-        [target for target in port if isinstance(target, str)] if isinstance(port, list) else []
-        for port in (wires if isinstance(wires, list) else ())
-    ]
-
-
-def cut_graphs(flow: Expanded) -> Expanded:
-    """Return a flow in which the wires between the steps of graphs are cut; see the module."""
-    graphs = find_graphs(flow)
-    if not graphs:
-        return flow
-    nodes = dict(flow.nodes)
-    for start, shape in graphs.items():
-        for id in shape.edges:
-            entry = flow.nodes[id]
-            exits = [
-                [target for target in port if target not in edges]
-                for port, edges in zip(_ports(entry), shape.edges[id], strict=True)
-            ]
-            if id == start:
-                nodes[id] = {**entry, "wires": exits}
-                continue
-            ends = [_end(entry, start, port, wires) for port, wires in enumerate(exits)]
-            nodes[id] = {**entry, "wires": [[end["id"]] for end in ends]}
-            nodes |= {end["id"]: end for end in (*ends, _end(entry, start, DONE, []))}
-    return replace(flow, nodes=nodes, graphs=graphs)
-
-
-def _end(step: Entry, graph: str, port: int, exits: list[str]) -> Entry:
-    return {
-        "id": f"{step['id']}:{graph}:{'done' if port == DONE else port}",
-        "type": installed().builtin_name(STEP_TYPE),
-        "z": step.get("z", ""),
-        "graph": graph,
-        "step": step["id"],
-        "port": port,
-        "scope": [step["id"]] if port == DONE else [],
-        "wires": [exits],
-    }
-
-
-def side_entrances(flow: Expanded) -> Iterator[Problem]:
-    """Yield a finding for each wire that leads into a graph past its ``langgraph`` node."""
-    for start, shape in find_graphs(flow).items():
-        for id, entry in flow.nodes.items():
-            if id in shape.edges or entry.get("d"):
-                continue
-            for target in {target for port in _ports(entry) for target in port} - {start}:
-                if target in shape.edges:
-                    yield Problem(
-                        severity="warning",
-                        node=id,
-                        type=entry["type"],
-                        field="wires",
-                        seen=(
-                            f'A wire leads directly to "{target}", which is a step in the graph '
-                            f'of "{start}"'
-                        ),
-                        expected="",
-                        action=(
-                            "Messages on this wire do not continue to other steps. Connect the "
-                            "wire to the langgraph node instead."
-                        ),
-                        code="unreachable",
-                    )
-
-
-__all__ = (
-    "DONE",
-    "GRAPH_TYPE",
-    "STEP_TYPE",
-    "Durability",
-    "GraphSettings",
-    "GraphShape",
-    "Graphs",
-    "Source",
-    "StepReports",
-    "cut_graphs",
-    "find_graphs",
-    "is_drawn",
-    "reserved_keys",
-    "side_entrances",
-    "source_of",
-)
+__all__ = ("DONE", "GraphShape", "StepReports", "cut_graphs")

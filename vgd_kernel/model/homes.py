@@ -27,7 +27,7 @@ from typing import Any
 
 from vgd_kernel.model.expand import LISTENERS, expand
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.graphs import find_graphs, is_drawn
+from vgd_kernel.model.graphs import cut_graphs
 from vgd_kernel.model.placement import Placement, placement_of
 from vgd_kernel.model.registry import has_role
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES, links_of, wires_of
@@ -147,8 +147,8 @@ class Homes:
                 together[id] = set()
 
     def _join_graphs(self, nodes: Iterable[Entry]) -> None:
-        if any(map(is_drawn, nodes)):
-            for start, shape in find_graphs(expand(self._document)).items():
+        if any(has_role(entry, "graph") for entry in nodes):
+            for start, shape in cut_graphs(expand(self._document)).graphs.items():
                 if start in self._home:  # else it is in a subflow, whose instances are whole
                     steps = shape.edges.keys() & self._home.keys()
                     self._home.update(dict.fromkeys(steps, self._home[start]))

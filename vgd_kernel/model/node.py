@@ -43,11 +43,13 @@ from vgd_kernel.model.port_types import Shape
 from vgd_kernel.model.run_in import RunIn
 
 if TYPE_CHECKING:
+    from vgd_kernel.model.expand import Expanded
     from vgd_kernel.model.folders import Input
 
 Role = Literal[
-    "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector"
-]
+    "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
+    "graph",
+]  # fmt: skip
 """What the core knows about a node type of a feature.
 
 - ``calls tools``: its field ``tools`` lists the ids of nodes that it calls and is placed with.
@@ -58,6 +60,7 @@ Role = Literal[
 - ``input``: `LiveRun.call` sends to it when the flow has no single *link in* or *inject* node.
 - ``stream``: it is in the ``data`` category, but works on a stream of messages, not on one table.
 - ``collector``: when its field ``mode`` is ``collect``, it makes one result of several messages.
+- ``graph``: it runs other nodes as its steps, which are placed with it (`vgd_kernel.model.graphs`).
 """
 
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")
@@ -259,6 +262,11 @@ class Node(BaseModel):
     def _with_variables(cls, entry: Any, lookup: Callable[[str], Any]) -> Any:
         """Return an entry with the variables that its fields name in their own syntax."""
         return entry
+
+    @classmethod
+    def _cut_graphs(cls, flow: Expanded) -> Expanded:
+        """Return a flow with the graphs that nodes of this type start; for the role ``graph``."""
+        return flow
 
     @classmethod
     def parse(cls, raw: Mapping[str, Any]) -> Self:

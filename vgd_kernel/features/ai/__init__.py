@@ -9,8 +9,8 @@ something needs a person's approval.
 
 Nothing runs while a person is asked (`vgd_kernel.model.people`). The question keeps the message and
 the progress as plain data in the node's state, which is persisted and moves with a deployment. A
-drawn graph is cut out of the wires when the flow is compiled (`vgd_kernel.model.graphs`); LangGraph
-picks the next step, and the steps remain ordinary nodes of the run.
+drawn graph is cut out of the wires when the flow is compiled (`graph_model`); LangGraph picks the
+next step, and the steps remain ordinary nodes of the run.
 
 - `chat_models`: the interface that nodes see.
 - `models`: its implementation with LangChain. `models.client` applies the cache, the budget, the

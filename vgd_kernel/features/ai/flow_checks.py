@@ -1,23 +1,33 @@
-"""Finds chat models that have no API key."""
+"""Finds chat models that have no API key, and wires that enter a graph from the side."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
+from vgd_kernel.features.ai.graph_model import is_drawn, side_entrances
 from vgd_kernel.model.checks.view import Entry, View, finding
 from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.expand import expand
 
 NEED_KEY = ("openai", "anthropic", "azure", "gemini", "openrouter")
 """Providers that answer nobody without a key."""
 
 
 def check(view: View) -> Iterator[Problem]:
-    """Yield what would fail only when a model is asked."""
+    """Yield what would fail only when a model is asked or a graph runs."""
+    yield from check_graphs(view)
     for entry in view.of_type("chat model"):
         if entry.get("provider") in NEED_KEY and not _has_key(entry):
             action = "Enter it in the node's form, where it is stored as a secret."
             seen = f"No API key is set for {entry['provider']}"
             yield finding(entry, "", seen, "", action, code="secret")
+
+
+def check_graphs(view: View) -> Iterable[Problem]:
+    """Return what is wrong with the drawn graphs of a flow."""
+    if not any(map(is_drawn, view.document)):
+        return ()
+    return side_entrances(expand(view.document))
 
 
 def _has_key(entry: Entry) -> bool:
@@ -26,4 +36,4 @@ def _has_key(entry: Entry) -> bool:
     return bool(is_stored or (isinstance(credentials, dict) and credentials.get("key")))
 
 
-__all__ = ("NEED_KEY", "check")
+__all__ = ("NEED_KEY", "check", "check_graphs")

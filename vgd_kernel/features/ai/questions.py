@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
+from vgd_kernel.features.ai.graph_model import GRAPH_TYPE
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.graphs import GRAPH_TYPE
 from vgd_kernel.services.inspection import Inspection, Questions, ReadOnly
 
 

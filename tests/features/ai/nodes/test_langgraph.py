@@ -11,9 +11,9 @@ from langgraph.types import Command
 from model_server import Call, ModelServer
 
 from vgd_kernel import Flow
+from vgd_kernel.features.ai.graph_model import find_graphs
 from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.expand import expand
-from vgd_kernel.model.graphs import find_graphs
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement
 

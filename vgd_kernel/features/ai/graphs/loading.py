@@ -8,10 +8,10 @@ from functools import partial
 from typing import TYPE_CHECKING, cast
 
 from vgd_kernel.engine.node_context import NodeContext
+from vgd_kernel.features.ai.graph_model import GraphSettings
 from vgd_kernel.features.ai.graphs.packing import Packing
 from vgd_kernel.features.ai.graphs.records import Records, Thread
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.graphs import GraphSettings
 
 if TYPE_CHECKING:
     from vgd_kernel.features.ai.graphs.program import Program

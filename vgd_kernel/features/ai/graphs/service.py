@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from vgd_kernel.features.ai.graph_model import GraphSettings
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.graphs import GraphSettings
 from vgd_kernel.model.node import Receive
 
 
 class LangGraphs:
-    """Implements `vgd_kernel.model.graphs.Graphs`."""
+    """Implements `vgd_kernel.features.ai.graph_model.Graphs`."""
 
     def open(self, ctx: Context, settings: GraphSettings) -> Receive:
         """Take up the threads of a node, and return what begins one with a message."""

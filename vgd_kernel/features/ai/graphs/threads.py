@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Any, cast
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.graph_steps import StepError
 from vgd_kernel.engine.node_context import NodeContext
+from vgd_kernel.features.ai.graph_model import GraphSettings
 from vgd_kernel.features.ai.graphs.approvals import resume_value
 from vgd_kernel.features.ai.graphs.loading import Loader
 from vgd_kernel.features.ai.graphs.records import Records, Status, Thread
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.graphs import GraphSettings
 from vgd_kernel.model.message import SHARED_KEYS, Message
 from vgd_kernel.model.people import Question
 from vgd_kernel.model.tool_context import own_session

@@ -16,12 +16,12 @@ from langgraph.types import Command, Durability, Interrupt
 from pydantic import BaseModel
 
 from vgd_kernel.engine.errors import error_text
+from vgd_kernel.features.ai.graph_model import GraphSettings, reserved_keys
 from vgd_kernel.features.ai.graphs.approvals import as_approval
 from vgd_kernel.features.ai.graphs.code_module import execute
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.graphs import GraphSettings, reserved_keys
 from vgd_kernel.model.message import Message, clone_value
 from vgd_kernel.model.people import Question
 from vgd_kernel.model.serialise import to_jsonable

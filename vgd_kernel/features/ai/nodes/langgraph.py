@@ -7,19 +7,21 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field, model_validator
 
-from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
-from vgd_kernel.model import Context, Label, NodeSpec, Receive, code_field, text_field
-from vgd_kernel.model.credentials import NodeWithCredentials
-from vgd_kernel.model.fields import checked
-from vgd_kernel.model.form import hint
-from vgd_kernel.model.graphs import (
+from vgd_kernel.features.ai.graph_model import (
     Durability,
     Graphs,
     GraphSettings,
     Source,
+    cut_wires,
     reserved_keys,
     source_of,
 )
+from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
+from vgd_kernel.model import Context, Label, NodeSpec, Receive, code_field, text_field
+from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.expand import Expanded
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.form import hint
 
 _FORM = {
     "source": hint(
@@ -78,6 +80,7 @@ class LangGraph(NodeWithCredentials):
         labels=(Label("{graph}", when={"source": ("import",)}),),
         modules=("langgraph",),
         extra="ai",
+        roles=("graph",),
         tags=("graph", "agent", "checkpoint", "durable", "workflow", "state", "loop"),
         form=_FORM,
     )
@@ -132,6 +135,10 @@ class LangGraph(NodeWithCredentials):
             except SyntaxError as error:
                 raise ValueError(f"code: {error.msg} on line {error.lineno}.") from None
         return self
+
+    @classmethod
+    def _cut_graphs(cls, flow: Expanded) -> Expanded:
+        return cut_wires(flow)
 
     @property
     def _is_written(self) -> bool:

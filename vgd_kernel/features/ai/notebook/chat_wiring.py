@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.ai.graph_model import GRAPH_TYPE, is_drawn
 from vgd_kernel.features.ai.notebook.chat import Chat
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.graphs import GRAPH_TYPE, is_drawn
 from vgd_kernel.model.layout import STEP_X, STEP_Y
 from vgd_kernel.model.parts import nodes_of
 from vgd_kernel.model.registry import has_type

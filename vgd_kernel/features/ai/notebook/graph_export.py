@@ -14,10 +14,10 @@ from langchain_core.runnables.config import ContextThreadPoolExecutor
 from langgraph.graph.state import CompiledStateGraph
 
 from vgd_kernel.engine.graph_steps import GraphSteps, Outcome
+from vgd_kernel.features.ai.graph_model import find_graphs
 from vgd_kernel.features.ai.graphs.drawn import Action, DrawnGraph, node_name
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.expand import Expanded
-from vgd_kernel.model.graphs import find_graphs
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.people import Question
 from vgd_kernel.model.registry import canonical_type
