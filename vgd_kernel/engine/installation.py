@@ -45,7 +45,7 @@ def check_outsider(config: Node, installation: Installation, ctx: Context) -> No
             "Use a python node to get that one.",
             level="warn",
         )
-    elif config.spec.type == "notebook" and installation.names:
+    elif "runs notebook" in config.spec.roles and installation.names:
         ctx.log("A notebook uses its kernel's packages, not those of the flow.", level="warn")
 
 

@@ -48,7 +48,7 @@ if TYPE_CHECKING:
 
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
-    "graph",
+    "graph", "runs notebook",
 ]  # fmt: skip
 """What the core knows about a node type of a feature.
 
@@ -61,6 +61,7 @@ Role = Literal[
 - ``stream``: it is in the ``data`` category, but works on a stream of messages, not on one table.
 - ``collector``: when its field ``mode`` is ``collect``, it makes one result of several messages.
 - ``graph``: it runs other nodes as its steps, which are placed with it (`vgd_kernel.model.graphs`).
+- ``runs notebook``: a kernel runs the file in its field ``notebook``, which follows renames.
 """
 
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")

@@ -14,6 +14,7 @@ from pathlib import Path
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.file_style import FileStyle
 from vgd_kernel.model.flow import Entry, parse_entries
+from vgd_kernel.model.registry import installed
 from vgd_kernel.services.moves.move import Move, relative
 from vgd_kernel.system.files import write_whole
 
@@ -40,7 +41,8 @@ def retarget(
 
 
 def _notebook_of(entry: Entry) -> str:
-    path = entry.get("notebook") if entry["type"] == "notebook" else None
+    cls = installed().get(entry["type"]) if "notebook" in entry else None
+    path = entry["notebook"] if cls and "runs notebook" in cls.spec.roles else None
     return path if isinstance(path, str) and "${" not in path and "\0" not in path else ""
 
 

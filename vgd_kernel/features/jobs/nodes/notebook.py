@@ -51,6 +51,7 @@ class Notebook(Node):
         guarded=True,
         modules=("papermill",),
         step=True,
+        roles=("runs notebook",),
         tags=("papermill", "jupyter", "run", "parameters", "workflow", "step", "dag"),
         form={
             "notebook": hint(),
