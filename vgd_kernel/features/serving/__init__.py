@@ -20,6 +20,6 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     requires=("documents", "tables"),
-    exports=("model", "registry", "shipping"),
+    exports=("registry", "shipping"),
     public=("notebook:ModelRegistry",),
 )

@@ -31,8 +31,6 @@ from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
 from vgd_kernel.features.deployments.worker.leaders import Leaders
 from vgd_kernel.features.deployments.worker.meshing import WorkerMesh
 from vgd_kernel.features.deployments.worker.readings import read_worker
-from vgd_kernel.features.edge.tables.relaying import serve_relay
-from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.network.tunnel import serve_tunnel
@@ -41,8 +39,6 @@ from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.worker.uplink import Uplink
-    from vgd_kernel.features.edge.tables.syncing import Syncing
-    from vgd_kernel.features.edge.tables.table_file import TableFile
     from vgd_kernel.services.mesh.config import MeshSettings
     from vgd_kernel.services.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
@@ -89,7 +85,7 @@ class Endpoint:
         self.heard: tuple[str, float] | None = None  # the server that spoke last, and when
         self.busy_limit_s: float | None = None  # as the server has set it
         self.uplink: Uplink | None = None
-        self.tables: tuple[TableFile, Syncing] | None = None
+        self.table_progress: Callable[[], dict[str, Any]] = dict  # for the heartbeat
         self.extra_modules: tuple[str, ...] = ()  # for the planner
         self.operations: dict[str, Callable[[dict[str, Any]], Awaitable[Any]]] = {}  # of features
         self.expulsion = ""  # why a server has told this worker to exit with an error
@@ -277,8 +273,6 @@ class Endpoint:
                 return self._follow_routes(channel, request["notice"])
             case "bring":
                 return await self._stock.bring(request["packages"])
-            case "model":
-                return await self._host.service(Predictions).receive(request)
             case "beat":
                 self._keeper = channel
                 self._leaders.hear(channel)
@@ -299,8 +293,6 @@ class Endpoint:
                 return self._meshing.belong(str(request["cluster"]))
             case "mesh":
                 return self._meshing.report()
-            case "tables" if self.tables is not None:
-                return await asyncio.to_thread(serve_relay, self.tables[0], request)
             case "relay":
                 return await self.uplink.open_relay() if self.uplink else None
             case "lost":
@@ -353,7 +345,7 @@ class Endpoint:
             self._free = free
             self._host.hold(free, on=self._lease.is_out)
         counts = {"copies": self._host.counts(), "packages": self._stock.versions()}
-        if self.tables is not None and (progress := self.tables[1].progress):
+        if progress := self.table_progress():
             counts["tables"] = progress
         return {
             **self._vitals.read(),

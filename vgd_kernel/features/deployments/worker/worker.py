@@ -176,7 +176,7 @@ def _begin_tasks(
         tasks.spawn(_end_as_orphan(autonomy.endpoint, options.orphan_timeout_s, stop))
     if options.tables is not None:
         syncing = share_tables(options.tables, autonomy.endpoint.mesh)
-        autonomy.endpoint.tables = options.tables, syncing
+        autonomy.endpoint.table_progress = lambda: syncing.progress
         autonomy.table_problems = syncing.problems
         tasks.spawn(syncing.run())
     if options.home is not None:

@@ -1,0 +1,15 @@
+"""A worker's side of `shipping`: it receives model files."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from vgd_kernel.features.serving.model import Predictions
+
+
+def attach(endpoint: Any, host: Any, options: Any) -> None:
+    """Add the operation."""
+    endpoint.operations["model"] = lambda request: host.service(Predictions).receive(request)
+
+
+__all__ = ("attach",)
