@@ -49,7 +49,7 @@ SERVICE_LIMITS = (
     "vgd_kernel.features.deployments.worker.endpoint.HELLO_LIMIT_S",
     "vgd_kernel.features.deployments.worker.endpoint.STALL_LIMIT_S",
     "vgd_kernel.features.deployments.joining.LIMIT_S",
-    "vgd_kernel.services.uplink.dialing.DIAL_LIMIT_S",
+    "vgd_kernel.features.deployments.uplink.dialing.DIAL_LIMIT_S",
     "vgd_kernel.features.deployments.link.CONNECT_LIMIT_S",
     "vgd_kernel.features.deployments.pulse.CONNECT_LIMIT_S",
     "vgd_kernel.features.deployments.trust.TELL_LIMIT_S",

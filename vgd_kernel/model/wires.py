@@ -1,7 +1,7 @@
 """Wires that lead to another process: what the hidden node ``wire out`` asks of the world.
 
 A flow whose nodes are placed on several workers is cut; each wire that crosses becomes such a node.
-The implementation is `vgd_kernel.services.wires`.
+The worker that hosts a run provides the implementation.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class WireOut(Protocol):
 
 
 class ShiftOut(Protocol):
-    """What divides messages between this run and a canary; see `vgd_kernel.model.shifting`."""
+    """What divides messages between this run and a canary."""
 
     def send(self, msg: Message) -> None:
         """Take a message, for one side or the other."""

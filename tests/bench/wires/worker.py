@@ -24,11 +24,11 @@ import psutil
 import zmq
 
 from vgd_kernel.engine import Run, RunOptions, start
+from vgd_kernel.features.deployments.wires import Exchange, Peer, RunWires
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.model.wires import Wires
 from vgd_kernel.services.security.curve import CurveKeys
-from vgd_kernel.services.wires import Exchange, Peer, RunWires
 
 BURST = 500
 """Messages that a source sends at once."""

@@ -10,9 +10,9 @@ from waiting import until
 
 from vgd_kernel.app import Platform, runtime_services
 from vgd_kernel.features.deployments.control import backlogs as book
+from vgd_kernel.features.deployments.wires import backlogs
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
 from vgd_kernel.model import installed
-from vgd_kernel.services.wires import backlogs
 
 pytestmark = pytest.mark.asyncio
 

@@ -14,6 +14,7 @@ from ports import free_port
 from waiting import until
 
 from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
@@ -25,7 +26,6 @@ from vgd_kernel.services import exact
 from vgd_kernel.services.contexts.value_file import ValueFile
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.security.curve import CurveKeys
-from vgd_kernel.services.wires import Exchange
 from vgd_kernel.testing.nodered.fixtures import Broker
 
 pytestmark = pytest.mark.asyncio

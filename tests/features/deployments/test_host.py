@@ -14,6 +14,7 @@ from waiting import until
 
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.pulse import Pulse
+from vgd_kernel.features.deployments.wires import Exchange, Peer
 from vgd_kernel.features.deployments.worker import host as hosting
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
 from vgd_kernel.features.deployments.worker.host import FlowHost
@@ -24,7 +25,6 @@ from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, WorkerLostError
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
 from vgd_kernel.services.security.curve import CurveKeys
-from vgd_kernel.services.wires import Exchange, Peer
 
 pytestmark = pytest.mark.asyncio
 

@@ -9,12 +9,12 @@ from mesh.members import meshes
 from ports import closed_port, free_port
 from waiting import until
 
+from vgd_kernel.features.deployments.control.mesh_directory import MeshDirectory, leading
 from vgd_kernel.features.deployments.worker.belonging import Belonging
 from vgd_kernel.features.deployments.worker.meshing import WorkerMesh
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.mesh.config import MeshSettings
-from vgd_kernel.services.mesh.directory import MeshDirectory, leading
 from vgd_kernel.services.mesh.mdns import find_doors
 from vgd_kernel.services.mesh.opening import open_mesh
 

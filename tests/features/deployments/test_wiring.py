@@ -7,8 +7,8 @@ from placing import Bench, card, part
 
 from vgd_kernel.features.deployments.control.machine_events import Joined, Lost, Started
 from vgd_kernel.features.deployments.control.wiring import unled, wiring_of
+from vgd_kernel.features.deployments.wires import TO_ALL
 from vgd_kernel.model.partitions import Crossing
-from vgd_kernel.services.wires import TO_ALL
 
 CROSSING = Crossing("c", "a", 0, "main", "p", ("b",))
 

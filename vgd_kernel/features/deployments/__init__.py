@@ -22,14 +22,15 @@ lists its ``CAPABILITIES``, so a server can also use workers of the previous rel
 - Shared by server and worker: `activity`, `channel`, `copies`, `lease`, `pulse`, `states` and
   `vitals`. `joining` and `trust` issue and renew the certificates of machines.
 - A worker that the server cannot reach dials out (`worker.uplink`, `control.uplinks`). Its link and
-  its relayed wires are streams of that one connection (`services.uplink`).
+  its relayed wires are streams of that one connection (`uplink`).
+- `wires`: carries messages between the parts of a flow on different workers.
 - `gateway`: receives HTTP requests, and tunnels each to a worker that serves the route.
 - `rollouts`: every revision enters through `rollouts.service`. The pure `rollouts.course` is stored
   before the copies are told. `rollouts.judge` gives **a canary's verdict** by e-values, which stay
   valid however often they are checked. `rollouts.behavior` compares HTTP statuses, the flow's
   `rollouts.ends` and latency, which a `probe` on the workers measures only during a rollout.
   During a canary the sources stay with the old revision, and
-  a hidden node hands slots of keys to the new one (`model.shifting`, `services.wires.shift`).
+  a hidden node hands slots of keys to the new one (`shifting`, `wires.shift`).
   A stage is the deployment ``NAME.STAGE`` (`rollouts.stages`).
 - A part with ``each`` has one *instance* on every device of a group (`control.instances`), with
   `device_values` of its own. `rollouts.waves` releases a revision to them step by step,
@@ -66,6 +67,7 @@ FEATURE = Feature(
         "service",
         "store.state",
         "table_pieces",
+        "uplink.pace",
         "worker.endpoint",
         "worker.home",
         "worker.host",

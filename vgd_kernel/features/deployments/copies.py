@@ -17,10 +17,10 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from vgd_kernel.features.deployments.planner import Ask
+from vgd_kernel.features.deployments.shifting import is_canary_partition
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.placement import MOST_REPLICAS, Placement
-from vgd_kernel.model.shifting import is_canary_partition
 from vgd_kernel.services.cluster.card import WorkerCard
 
 FIRST_DEVICE = MOST_REPLICAS + 1

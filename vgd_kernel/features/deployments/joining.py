@@ -29,14 +29,20 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.hardware import fingerprint_of
+from vgd_kernel.features.deployments.uplink.carrier import (
+    JOIN,
+    UPLINK,
+    OnStreams,
+    Service,
+    listening,
+)
+from vgd_kernel.features.deployments.uplink.dialing import Proxy, dial, is_address
 from vgd_kernel.model.errors import PeerError, PlatformError, VgdError
 from vgd_kernel.services.mesh.config import MeshSettings, own_address
 from vgd_kernel.services.security.authority import SECRET_BYTES, Authority, RevokedError
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 from vgd_kernel.services.security.identity import DOORS, KEY, Identity, keep_identity
 from vgd_kernel.services.security.names import Peer
-from vgd_kernel.services.uplink.carrier import JOIN, UPLINK, OnStreams, Service, listening
-from vgd_kernel.services.uplink.dialing import Proxy, dial, is_address
 from vgd_kernel.system.files import write_private
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import awake_timeout

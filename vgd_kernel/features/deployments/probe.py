@@ -15,9 +15,9 @@ from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING
 
+from vgd_kernel.features.deployments.shifting import SHIFT
 from vgd_kernel.model.network import HttpResponse, status_counts
 from vgd_kernel.model.partitions import WIRE_OUT
-from vgd_kernel.model.shifting import SHIFT
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run

@@ -10,7 +10,7 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.holding import placeholder
 from vgd_kernel.services.contexts.encoding import encode
 from vgd_kernel.services.contexts.keeping import read_kept
-from vgd_kernel.services.wires.parcels import Packer, Unpacker, join
+from vgd_kernel.services.parcels import Packer, Unpacker, join
 
 _MARK = ":parcel"
 

@@ -17,13 +17,13 @@ from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownWorkerError
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.service import Deployments
+from vgd_kernel.features.deployments.uplink.pace import PACES, STANDARD
 from vgd_kernel.features.devices import clones
 from vgd_kernel.features.devices.record import DeviceRecord, is_standalone, shares_identity
 from vgd_kernel.features.devices.store import DeviceTable
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.card import RESTART, WORKER_LOG, WorkerCard
 from vgd_kernel.services.telemetry.snapshot import Snapshot
-from vgd_kernel.services.uplink.pace import PACES, STANDARD
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.placement import MOST_REPLICAS
-from vgd_kernel.services.wires.parcels import PORTABLE, Packer, Unpacker, join
+from vgd_kernel.services.parcels import PORTABLE, Packer, Unpacker, join
 
 MOST_BYTES = 64 << 20
 """Largest message that is stored."""

@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.uplink.pace import METERED
 from vgd_kernel.features.healing.analysis import FULL
 from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.readings import (
@@ -26,7 +27,6 @@ from vgd_kernel.features.healing.readings import (
 )
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.telemetry.snapshot import Snapshot, quantile
-from vgd_kernel.services.uplink.pace import METERED
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.copies import Copy, Item

@@ -18,11 +18,11 @@ import msgspec
 from msgspec.structs import replace
 
 from vgd_kernel.features.deployments.copies import deployment_of
+from vgd_kernel.features.deployments.uplink.pace import STANDARD
 from vgd_kernel.features.mesh.drawing import Drawing, Report
 from vgd_kernel.features.mesh.history import History
 from vgd_kernel.features.mesh.picture import Connection, Machine, Picture, PlacedPart, changes
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
-from vgd_kernel.services.uplink.pace import STANDARD
 from vgd_kernel.system.tasks import TaskSet, every
 
 if TYPE_CHECKING:

@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from vgd_kernel.model.errors import MessageError
+from vgd_kernel.services.parcels import PORTABLE, Borrow, Lend, Packer, Unpacker
 from vgd_kernel.services.tables.arrow import from_arrow, knows_arrow
-from vgd_kernel.services.wires.parcels import PORTABLE, Borrow, Lend, Packer, Unpacker
 
 HEAD = struct.Struct("<BII")
 """Kind, job, and the bytes that follow."""

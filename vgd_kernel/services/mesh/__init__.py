@@ -6,6 +6,5 @@ machine the transport is not imported.
 Gossip gives addresses; certificates give trust. mDNS (`mdns`), bootstrap addresses and SWIM
 (`kinship_gossip`, behind the protocol in `gossip`) only say where to connect. A death in the gossip
 is a hint: the server's link and the lease decide. A relay only passes bytes on (`paths`, `detour`),
-so TLS and CURVE stay end to end. `directory` is how the leading server finds workers in the mesh.
-Without the SWIM library, `no_gossip` takes its place.
+so TLS and CURVE stay end to end. Without the SWIM library, `no_gossip` takes its place.
 """

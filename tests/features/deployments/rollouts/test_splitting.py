@@ -3,11 +3,11 @@
 import pytest
 
 from vgd_kernel.features.deployments.rollouts.splitting import STATE_STAYS, splitting
+from vgd_kernel.features.deployments.shifting import is_shift, side_by_side
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model import installed
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement
-from vgd_kernel.model.shifting import is_shift, side_by_side
 
 BROKER = {
     "id": "b",

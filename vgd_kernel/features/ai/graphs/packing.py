@@ -9,7 +9,7 @@ from typing import Any, NoReturn
 import msgpack
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.services.wires.parcels import Packer, Parcel, Unpacker, join
+from vgd_kernel.services.parcels import Packer, Parcel, Unpacker, join
 
 _MOST_DEPTH = 100
 """Nesting in which what has no bytes is looked for; a value that contains itself ends there."""

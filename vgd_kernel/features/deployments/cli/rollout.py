@@ -18,8 +18,8 @@ from vgd_kernel.features.deployments.rollouts.model import (
     Aspect,
     Rollout,
 )
+from vgd_kernel.features.deployments.urls import url_lines
 from vgd_kernel.model.faults import shown
-from vgd_kernel.model.urls import url_lines
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

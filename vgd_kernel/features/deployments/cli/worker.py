@@ -20,9 +20,9 @@ from vgd_kernel.features.deployments.cli.worker_network import proxy_of, with_ne
 from vgd_kernel.model.errors import FlowError, PlatformError
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.uplink.dialing import Proxy
     from vgd_kernel.features.deployments.worker.home import Home
     from vgd_kernel.services.security.identity import Identity
-    from vgd_kernel.services.uplink.dialing import Proxy
 
 NAME = "worker"
 HELP = "start a worker that runs flows and Dask tasks on this machine"

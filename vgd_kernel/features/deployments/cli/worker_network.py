@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from vgd_kernel.model.errors import FlowError
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.uplink.dialing import Proxy
     from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
-    from vgd_kernel.services.uplink.dialing import Proxy
     from vgd_kernel.settings import Settings
 
 
@@ -18,7 +18,7 @@ def proxy_of(arguments: argparse.Namespace, settings: Settings) -> Proxy | None:
     """Return the HTTP proxy on the way to the server."""
     if arguments.embedded:
         return None
-    from vgd_kernel.services.uplink.dialing import Proxy
+    from vgd_kernel.features.deployments.uplink.dialing import Proxy
     from vgd_kernel.settings import process_environment
 
     url = arguments.proxy or settings.cluster.worker_proxy.get_secret_value()
@@ -35,8 +35,8 @@ def with_network(
     """
     if arguments.embedded:  # the settings are its server's
         return replace(options, port=arguments.port or 0)
+    from vgd_kernel.features.deployments.uplink.dialing import is_url
     from vgd_kernel.features.deployments.worker.worker_options import used_identity
-    from vgd_kernel.services.uplink.dialing import is_url
 
     cluster, mesh = settings.cluster, settings.mesh
     identity = used_identity(options.scheduler, options.identity)

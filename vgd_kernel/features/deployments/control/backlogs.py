@@ -1,6 +1,6 @@
 """The messages that wait on the workers' disks, and where those go whose replica has left.
 
-A *backlog* is the log of a wire that no replica on its worker continues (`services.wires`). That
+A *backlog* is the log of a wire that no replica on its worker continues (`wires`). That
 worker sends it to the wire's present receiver. The replica's new wire waits meanwhile, which keeps
 the order, but only for a disk that can be reached. If the newest revision has no such wire, the
 messages move to the dead-letter queue. Those of a removed deployment are discarded; those of one
@@ -25,12 +25,12 @@ from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import receivers_of
 from vgd_kernel.features.deployments.copies import copy_id, deployment_of, replica_of
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.wires.backlogs import STALLED_S
+from vgd_kernel.features.deployments.wires.run_wires import LOSS_SHOWN_S
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.wires.backlogs import STALLED_S
-from vgd_kernel.services.wires.run_wires import LOSS_SHOWN_S
 
 Json = dict[str, Any]
 

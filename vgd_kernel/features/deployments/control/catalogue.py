@@ -17,6 +17,12 @@ from vgd_kernel.features.deployments.copies import Part, Staging
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.features.deployments.modules import needed_modules
 from vgd_kernel.features.deployments.origin import Origin
+from vgd_kernel.features.deployments.shifting import (
+    Split,
+    canary_partition,
+    is_canary_partition,
+    side_by_side,
+)
 from vgd_kernel.features.deployments.store.deployments import Deployment, DeploymentTable, Revision
 from vgd_kernel.features.edge.table_model import DEFAULT_TABLE
 from vgd_kernel.model.flow import Entry
@@ -24,7 +30,6 @@ from vgd_kernel.model.partitions import Crossing, Cut, check_copies, check_group
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.python_environment import declarations
 from vgd_kernel.model.registry import Registry, has_type, installed
-from vgd_kernel.model.shifting import Split, canary_partition, is_canary_partition, side_by_side
 from vgd_kernel.services.store import Store
 
 

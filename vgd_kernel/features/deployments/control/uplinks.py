@@ -17,22 +17,22 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
+from vgd_kernel.features.deployments.uplink.pace import PACES, STANDARD
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.services.cluster.card import DIALS_OUT, WorkerCard
 from vgd_kernel.services.mesh.config import split_address
 from vgd_kernel.services.mesh.connection import Stream, splice
 from vgd_kernel.services.mesh.roster import id_of
-from vgd_kernel.services.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
-from vgd_kernel.services.uplink.pace import PACES, STANDARD
 from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.leading import Leading
+    from vgd_kernel.features.deployments.uplink.carrier import Streams
     from vgd_kernel.services.security.identity import Identity
     from vgd_kernel.services.security.names import Peer
-    from vgd_kernel.services.uplink.carrier import Streams
 
 PROBE_LIMIT_S = 2.0
 """A worker whose system does not accept a connection in this time is not reachable."""

@@ -12,11 +12,11 @@ from dataclasses import asdict
 from typing import Any
 
 from vgd_kernel.features.deployments.copies import Copy, Item, partition_of
+from vgd_kernel.features.deployments.shifting import Split, is_shift
+from vgd_kernel.features.deployments.wires import TO_ALL
+from vgd_kernel.features.deployments.wires.shift import RECALLED
 from vgd_kernel.model.partitions import Crossing
-from vgd_kernel.model.shifting import Split, is_shift
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.wires import TO_ALL
-from vgd_kernel.services.wires.shift import RECALLED
 
 Json = dict[str, Any]
 

@@ -21,6 +21,7 @@ from vgd_kernel.features.deployments.notebook.deployment_figure import draw, par
 from vgd_kernel.features.deployments.notebook.rollouts import History, Promotion
 from vgd_kernel.features.deployments.planner import WORKERS_START
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout
+from vgd_kernel.features.deployments.urls import url_lines
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError
@@ -29,7 +30,6 @@ from vgd_kernel.model.python_environment import build_progress
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.serialise import from_jsonable, to_jsonable
 from vgd_kernel.model.times import Duration, to_seconds
-from vgd_kernel.model.urls import url_lines
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.messages import ShownMessages, payload_frame

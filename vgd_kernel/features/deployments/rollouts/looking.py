@@ -5,7 +5,7 @@ from __future__ import annotations
 from vgd_kernel.features.deployments.copies import Copy, Item, is_canary
 from vgd_kernel.features.deployments.rollouts.course import Course, Look
 from vgd_kernel.features.deployments.rollouts.readings import Reading
-from vgd_kernel.model.shifting import SLOTS, Split
+from vgd_kernel.features.deployments.shifting import SLOTS, Split
 
 LOSSES_IN_PLACE = 2
 """Workers that may die under a revision before it is blamed; a canary is given up at the first."""

@@ -15,9 +15,9 @@ from vgd_kernel.features.deployments.control.catalogue import Known
 from vgd_kernel.features.deployments.copies import Copy, is_canary
 from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
+from vgd_kernel.features.deployments.shifting import is_shift
+from vgd_kernel.features.deployments.uplink.pace import METERED
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.shifting import is_shift
-from vgd_kernel.services.uplink.pace import METERED
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.controller import Controller

@@ -35,13 +35,13 @@ from vgd_kernel.features.deployments.rollouts.outcomes import Outcome, last_good
 from vgd_kernel.features.deployments.rollouts.readings import Readings
 from vgd_kernel.features.deployments.rollouts.splitting import Splitting, splitting
 from vgd_kernel.features.deployments.rollouts.wave_course import WaveCourse, has_group, staging_of
+from vgd_kernel.features.deployments.shifting import canary_partition
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.events import LogLevel
 from vgd_kernel.model.faults import Fault, failures
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.shifting import canary_partition
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import TaskSet
 

@@ -16,8 +16,8 @@ from vgd_kernel.services.cluster.membership import Membership
 from vgd_kernel.system.retry import backoff_s
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.uplink.dialing import Proxy
     from vgd_kernel.services.security.identity import Identity
-    from vgd_kernel.services.uplink.dialing import Proxy
 
 ALONE_AFTER_S = 3.0
 """A server speaks every second; after this long without a word the worker is alone."""

@@ -10,11 +10,11 @@ import logging
 from collections.abc import Mapping
 from typing import Any
 
+from vgd_kernel.features.deployments.wires import Exchange
+from vgd_kernel.features.deployments.wires.backlogs import Backlog
+from vgd_kernel.features.deployments.wires.outlet_events import Lost
 from vgd_kernel.features.deployments.worker.hosted_wires import crossing_of, peers_of
 from vgd_kernel.services.dead_letters import dead_letter
-from vgd_kernel.services.wires import Exchange
-from vgd_kernel.services.wires.backlogs import Backlog
-from vgd_kernel.services.wires.outlet_events import Lost
 
 Json = dict[str, Any]
 

@@ -23,6 +23,7 @@ from vgd_kernel.features.deployments.modules import installed_modules
 from vgd_kernel.features.deployments.packages import Stock
 from vgd_kernel.features.deployments.states import from_rows
 from vgd_kernel.features.deployments.store.state import StateKey
+from vgd_kernel.features.deployments.uplink.pace import METERED
 from vgd_kernel.features.deployments.vitals import OwnVitals
 from vgd_kernel.features.deployments.worker.backlogs import tend_backlogs
 from vgd_kernel.features.deployments.worker.host import FlowHost
@@ -34,7 +35,6 @@ from vgd_kernel.features.deployments.worker.readings import read_worker
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.network.tunnel import serve_tunnel
-from vgd_kernel.services.uplink.pace import METERED
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:

@@ -22,6 +22,7 @@ from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.deployments.folders import folder_for_files, folder_on_worker
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S
 from vgd_kernel.features.deployments.origin import Origin
+from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.worker.home import Home, digest
 from vgd_kernel.features.deployments.worker.hosted import HostedFlow, Order
 from vgd_kernel.features.deployments.worker.hosted_http import WorkerHttp
@@ -37,7 +38,6 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.secrecy import conceal
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES
 from vgd_kernel.services.confinement.entries import asked_by
-from vgd_kernel.services.wires import Exchange
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:

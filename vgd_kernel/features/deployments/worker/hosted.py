@@ -14,6 +14,7 @@ from vgd_kernel.engine.live import FRAMES_PER_SECOND, LiveFrames
 from vgd_kernel.features.deployments.copies import FIRST_DEVICE, replica_of
 from vgd_kernel.features.deployments.states import HostedState
 from vgd_kernel.features.deployments.table_pieces import read_state
+from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.worker.failing_nodes import FailingNodes
 from vgd_kernel.features.deployments.worker.hosted_wires import HostedWires
 from vgd_kernel.features.deployments.worker.order import Order
@@ -27,7 +28,6 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.inspection import Inspection
-from vgd_kernel.services.wires import Exchange
 
 PushFrame = Callable[[dict[str, Any]], None]
 

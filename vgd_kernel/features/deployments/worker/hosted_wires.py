@@ -11,9 +11,9 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.features.deployments.copies import deployment_of, replica_of
+from vgd_kernel.features.deployments.wires import Exchange, Peer, RunWires
+from vgd_kernel.features.deployments.wires.lane import when_all
 from vgd_kernel.model.partitions import Crossing
-from vgd_kernel.services.wires import Exchange, Peer, RunWires
-from vgd_kernel.services.wires.lane import when_all
 
 Json = dict[str, Any]
 

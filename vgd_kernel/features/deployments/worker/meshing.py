@@ -11,10 +11,10 @@ from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.mesh.opening import open_mesh
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.wires import Exchange
     from vgd_kernel.services.mesh.config import MeshSettings
     from vgd_kernel.services.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
-    from vgd_kernel.services.wires import Exchange
 
 
 class WorkerMesh:

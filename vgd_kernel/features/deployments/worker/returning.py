@@ -10,11 +10,11 @@ import asyncio
 from dataclasses import dataclass
 
 from vgd_kernel.features.deployments.joining import LIMIT_S, ask_door
+from vgd_kernel.features.deployments.uplink.dialing import Proxy, preferred
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.security.certificates import to_pem
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.services.security.reasons import tls_reason
-from vgd_kernel.services.uplink.dialing import Proxy, preferred
 from vgd_kernel.system.tasks import cancel_and_wait
 
 

@@ -18,23 +18,23 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.channel import Channel
+from vgd_kernel.features.deployments.uplink.carrier import UPLINK, Streams
+from vgd_kernel.features.deployments.uplink.dialing import dial_any, is_url, preferred
+from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
+from vgd_kernel.features.deployments.uplink.pace import METERED, PACES, STANDARD
 from vgd_kernel.services.mesh.config import split_address
 from vgd_kernel.services.mesh.connection import Stream, splice
 from vgd_kernel.services.mesh.listener import Listener, adopt
 from vgd_kernel.services.mesh.roster import id_of
 from vgd_kernel.services.security.reasons import tls_reason
-from vgd_kernel.services.uplink.carrier import UPLINK, Streams
-from vgd_kernel.services.uplink.dialing import dial_any, is_url, preferred
-from vgd_kernel.services.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
-from vgd_kernel.services.uplink.pace import METERED, PACES, STANDARD
 from vgd_kernel.system.http import LOOPBACK, is_loopback
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout, cancel_and_wait
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.wires import Exchange
     from vgd_kernel.features.deployments.worker.endpoint import Endpoint
     from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
-    from vgd_kernel.services.wires import Exchange
 
 WELCOME_LIMIT_S = 30.0
 """Time for the server's answer, which includes its attempt to reach the worker."""

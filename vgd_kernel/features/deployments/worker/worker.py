@@ -27,6 +27,8 @@ from vgd_kernel.feature import parts
 from vgd_kernel.features.deployments.announcing import leave_card
 from vgd_kernel.features.deployments.planner import DASK
 from vgd_kernel.features.deployments.pulse import Pulse
+from vgd_kernel.features.deployments.wires import Exchange
+from vgd_kernel.features.deployments.wires.sockets import Authorize
 from vgd_kernel.features.deployments.worker.autonomy import Autonomy
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
 from vgd_kernel.features.deployments.worker.home import Home
@@ -54,8 +56,6 @@ from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.security.curve import CurveKeys, to_z85
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.metrics_port import metrics_port
-from vgd_kernel.services.wires import Exchange
-from vgd_kernel.services.wires.sockets import Authorize
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.signals import on_stop_request
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait

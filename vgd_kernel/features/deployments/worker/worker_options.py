@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
+from vgd_kernel.features.deployments.uplink.pace import METERED, STANDARD
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.restarting import Restart
 from vgd_kernel.features.edge.tables.table_file import TableFile
@@ -18,12 +19,11 @@ from vgd_kernel.services.cluster.config import PORTS_PER_WORKER
 from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.config import TelemetrySettings
-from vgd_kernel.services.uplink.pace import METERED, STANDARD
 from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.uplink.dialing import Proxy
     from vgd_kernel.services.security.identity import Identity
-    from vgd_kernel.services.uplink.dialing import Proxy
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,9 +6,9 @@ from collections import Counter
 
 import pytest
 
+from vgd_kernel.features.deployments.shifting import SLOTS
+from vgd_kernel.features.deployments.wires.shift import Shift
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.shifting import SLOTS
-from vgd_kernel.services.wires.shift import Shift
 
 pytestmark = pytest.mark.asyncio
 

@@ -8,10 +8,10 @@ import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.services.wires.frames import Data, Open, read_by_receiver, write
-from vgd_kernel.services.wires.inlet import Ended, Handled, Inlet, Reply, Said, Take
-from vgd_kernel.services.wires.outlet import Outlet
-from vgd_kernel.services.wires.outlet_events import (
+from vgd_kernel.features.deployments.wires.frames import Data, Open, read_by_receiver, write
+from vgd_kernel.features.deployments.wires.inlet import Ended, Handled, Inlet, Reply, Said, Take
+from vgd_kernel.features.deployments.wires.outlet import Outlet
+from vgd_kernel.features.deployments.wires.outlet_events import (
     Batch,
     Begin,
     Bounds,

@@ -36,8 +36,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Literal, assert_never
 
-from vgd_kernel.model.limits import QueuePolicy
-from vgd_kernel.services.wires.outlet_events import (
+from vgd_kernel.features.deployments.wires.outlet_events import (
     Ack,
     Batch,
     Begin,
@@ -60,7 +59,8 @@ from vgd_kernel.services.wires.outlet_events import (
     Synced,
     Welcome,
 )
-from vgd_kernel.services.wires.parcels import Parcel
+from vgd_kernel.model.limits import QueuePolicy
+from vgd_kernel.services.parcels import Parcel
 
 READ_AHEAD = 4
 """So many times `Bounds.group_bytes` wait in memory to be sent."""

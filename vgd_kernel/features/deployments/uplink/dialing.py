@@ -12,9 +12,9 @@ from dataclasses import dataclass, field
 from typing import Self
 from urllib.parse import SplitResult, unquote, urlsplit
 
+from vgd_kernel.features.deployments.uplink.carrier import JOIN, Streams, upgrade
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.mesh.config import join_address
-from vgd_kernel.services.uplink.carrier import JOIN, Streams, upgrade
 from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
 

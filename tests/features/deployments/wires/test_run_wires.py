@@ -11,13 +11,13 @@ from ports import free_port
 from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.features.deployments.wires import Bounds, RunWires
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.services.wires import Bounds, RunWires
 from vgd_kernel.testing.nodered.fixtures import Broker
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]

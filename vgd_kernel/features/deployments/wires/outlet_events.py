@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from vgd_kernel.services.wires.frames import Ack, Leave, Refuse, Welcome
-from vgd_kernel.services.wires.parcels import Parcel, size
+from vgd_kernel.features.deployments.wires.frames import Ack, Leave, Refuse, Welcome
+from vgd_kernel.services.parcels import Parcel, size
 
 
 @dataclass(frozen=True, slots=True)

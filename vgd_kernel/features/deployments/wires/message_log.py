@@ -17,9 +17,9 @@ from typing import Any, BinaryIO, Self
 
 import msgspec
 
-from vgd_kernel.services.wires.outlet import READ_AHEAD
-from vgd_kernel.services.wires.outlet_events import Batch, Bounds, Sync, Synced
-from vgd_kernel.services.wires.parcels import Parcel
+from vgd_kernel.features.deployments.wires.outlet import READ_AHEAD
+from vgd_kernel.features.deployments.wires.outlet_events import Batch, Bounds, Sync, Synced
+from vgd_kernel.services.parcels import Parcel
 from vgd_kernel.system.durable_log import SEGMENT_BYTES, DurableLog, Record
 
 logger = logging.getLogger(__name__)

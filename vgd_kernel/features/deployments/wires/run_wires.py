@@ -32,6 +32,13 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.load import Load
+from vgd_kernel.features.deployments.wires.exchange import Exchange, channel_to
+from vgd_kernel.features.deployments.wires.lane import when_all
+from vgd_kernel.features.deployments.wires.link import Peer
+from vgd_kernel.features.deployments.wires.outlet_events import Lost
+from vgd_kernel.features.deployments.wires.receiver import Delivery, Receiver
+from vgd_kernel.features.deployments.wires.shift import RECALLED, Shift
+from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.faults import Fault
@@ -41,14 +48,7 @@ from vgd_kernel.model.mqtt import MqttConnector
 from vgd_kernel.model.partitions import Crossing
 from vgd_kernel.model.trace_context import TRACE_KEY
 from vgd_kernel.model.wires import OnError, PoisonError, Wires
-from vgd_kernel.services.wires.exchange import Exchange, channel_to
-from vgd_kernel.services.wires.lane import when_all
-from vgd_kernel.services.wires.link import Peer
-from vgd_kernel.services.wires.outlet_events import Lost
-from vgd_kernel.services.wires.parcels import Incomplete
-from vgd_kernel.services.wires.receiver import Delivery, Receiver
-from vgd_kernel.services.wires.shift import RECALLED, Shift
-from vgd_kernel.services.wires.wire import Wire
+from vgd_kernel.services.parcels import Incomplete
 
 SHORT_QUEUE = 2000
 """A backlog enters a run while its queue is shorter than this: every checkpoint stores it."""

@@ -6,13 +6,13 @@ import itertools
 import zlib
 from collections.abc import Callable, Sequence
 
+from vgd_kernel.features.deployments.wires.lane import Lane, when_all
+from vgd_kernel.features.deployments.wires.link import Link, Peer
+from vgd_kernel.features.deployments.wires.outlet_events import Lost
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.paths import getter
-from vgd_kernel.services.wires.lane import Lane, when_all
-from vgd_kernel.services.wires.link import Link, Peer
-from vgd_kernel.services.wires.outlet_events import Lost
-from vgd_kernel.services.wires.parcels import Parcel
+from vgd_kernel.services.parcels import Parcel
 
 TO_ALL = "*"
 """Instead of the name of a key: every copy of the receiving part gets each message."""

@@ -8,12 +8,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import assert_never
 
-from vgd_kernel.model.message import Message
-from vgd_kernel.model.network import Body, HttpRequest, HttpResponse
-from vgd_kernel.model.streamed_body import StreamedBody
-from vgd_kernel.services.tables.arrow import knows_arrow
-from vgd_kernel.services.wires.frames import ToReceiver, write
-from vgd_kernel.services.wires.inlet import (
+from vgd_kernel.features.deployments.wires.frames import ToReceiver, write
+from vgd_kernel.features.deployments.wires.inlet import (
     Answered,
     Ended,
     Event,
@@ -23,7 +19,11 @@ from vgd_kernel.services.wires.inlet import (
     Said,
     Take,
 )
-from vgd_kernel.services.wires.parcels import Unpacker
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.network import Body, HttpRequest, HttpResponse
+from vgd_kernel.model.streamed_body import StreamedBody
+from vgd_kernel.services.parcels import Unpacker
+from vgd_kernel.services.tables.arrow import knows_arrow
 
 logger = logging.getLogger(__name__)
 

@@ -2,7 +2,7 @@
 
 A slot belongs to one side. When slots change sides, their messages are held until the side that
 had them has handled all it was given: so no key is in two hands, and each keeps its order. Other
-slots go on meanwhile. See `vgd_kernel.model.shifting`.
+slots go on meanwhile. See `vgd_kernel.features.deployments.shifting`.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any
 
+from vgd_kernel.features.deployments.shifting import SLOTS
+from vgd_kernel.features.deployments.wires.lane import when_all
+from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import ExpressionError, MessageError
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.paths import getter
-from vgd_kernel.model.shifting import SLOTS
-from vgd_kernel.services.wires.lane import when_all
-from vgd_kernel.services.wires.wire import Wire
 
 Call = Callable[[], None]
 

@@ -11,12 +11,13 @@ import pytest
 from mesh import members
 from waiting import until
 
+from vgd_kernel.features.deployments.wires import TO_ALL, Peer, link, receiver, sockets
+from vgd_kernel.features.deployments.wires.exchange import channel_to
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.model.streamed_body import StreamedBody
-from vgd_kernel.services.wires import TO_ALL, Peer, link, parcels, receiver, sockets
-from vgd_kernel.services.wires.exchange import channel_to
-from vgd_kernel.services.wires.parcels import size
+from vgd_kernel.services import parcels
+from vgd_kernel.services.parcels import size
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 

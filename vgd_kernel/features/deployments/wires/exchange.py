@@ -13,21 +13,20 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.limits import QueuePolicy
-from vgd_kernel.model.message import Message
-from vgd_kernel.model.network import HttpRequest, HttpResponse
-from vgd_kernel.model.streamed_body import StreamedBody
-from vgd_kernel.services.tables.arrow import knows_arrow
-from vgd_kernel.services.wires.backlogs import Backlogs
-from vgd_kernel.services.wires.frames import Answer, Open, channel_to, read_by_receiver
-from vgd_kernel.services.wires.lane import Lane
-from vgd_kernel.services.wires.link import Detour, Link, OpenDetour, Peer, is_worth_dialing
-from vgd_kernel.services.wires.message_log import Label, MessageLog
-from vgd_kernel.services.wires.outlet_events import Bounds, Lost
-from vgd_kernel.services.wires.parcels import Packer, Parcel, Unpacker, join
-from vgd_kernel.services.wires.receiver import Receiver, TakeBatch
-from vgd_kernel.services.wires.sockets import (
+from vgd_kernel.features.deployments.wires.backlogs import Backlogs
+from vgd_kernel.features.deployments.wires.frames import Answer, Open, channel_to, read_by_receiver
+from vgd_kernel.features.deployments.wires.lane import Lane
+from vgd_kernel.features.deployments.wires.link import (
+    Detour,
+    Link,
+    OpenDetour,
+    Peer,
+    is_worth_dialing,
+)
+from vgd_kernel.features.deployments.wires.message_log import Label, MessageLog
+from vgd_kernel.features.deployments.wires.outlet_events import Bounds, Lost
+from vgd_kernel.features.deployments.wires.receiver import Receiver, TakeBatch
+from vgd_kernel.features.deployments.wires.sockets import (
     Authorize,
     LoopSocket,
     doorkeeper,
@@ -35,7 +34,14 @@ from vgd_kernel.services.wires.sockets import (
     listen,
     listen_for_relay,
 )
-from vgd_kernel.services.wires.wire import Pack, Wire
+from vgd_kernel.features.deployments.wires.wire import Pack, Wire
+from vgd_kernel.model.errors import ThrownError
+from vgd_kernel.model.limits import QueuePolicy
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.model.streamed_body import StreamedBody
+from vgd_kernel.services.parcels import Packer, Parcel, Unpacker, join
+from vgd_kernel.services.tables.arrow import knows_arrow
 
 if TYPE_CHECKING:
     import zmq

@@ -25,7 +25,7 @@ from typing import assert_never
 
 import msgspec
 
-from vgd_kernel.services.wires.frames import (
+from vgd_kernel.features.deployments.wires.frames import (
     Ack,
     Answer,
     Data,

@@ -3,20 +3,20 @@
 Each lane of a wire has a durable log on the sender's disk. A source is acknowledged when its
 message is in the log, and the message leaves the log when the receiver acknowledges it. A replica
 that restarts on the same machine continues its logs. The server routes any other log to the
-receiver, or to the dead-letter queue (``control/backlogs`` of the deployments feature).
+receiver, or to the dead-letter queue (`control.backlogs`).
 
 - `exchange`: the one port of a process. `run_wires`: joins a run to it.
 - `outlet` and `inlet`: the two ends of a wire as pure state machines, driven by `lane` and
   `receiver`.
 - `message_log`: the messages on disk. `backlogs`: the logs that outlive their run.
-- `link`, `sockets`, `frames`, `parcels`: the ZeroMQ transport and its encoding.
+- `link`, `sockets`, `frames`: the ZeroMQ transport. `vgd_kernel.services.parcels` encodes messages.
 - `shift`: divides a source's messages between a flow and its canary.
 """
 
-from vgd_kernel.services.wires.exchange import Exchange
-from vgd_kernel.services.wires.link import Peer
-from vgd_kernel.services.wires.outlet_events import Bounds
-from vgd_kernel.services.wires.run_wires import RunWires
-from vgd_kernel.services.wires.wire import TO_ALL
+from vgd_kernel.features.deployments.wires.exchange import Exchange
+from vgd_kernel.features.deployments.wires.link import Peer
+from vgd_kernel.features.deployments.wires.outlet_events import Bounds
+from vgd_kernel.features.deployments.wires.run_wires import RunWires
+from vgd_kernel.features.deployments.wires.wire import TO_ALL
 
 __all__ = ("TO_ALL", "Bounds", "Exchange", "Peer", "RunWires")

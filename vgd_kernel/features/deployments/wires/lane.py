@@ -8,9 +8,16 @@ from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Protocol, assert_never
 
-from vgd_kernel.services.wires.frames import Answer, Data, Heard, Open, ToReceiver, write
-from vgd_kernel.services.wires.outlet import Outlet
-from vgd_kernel.services.wires.outlet_events import (
+from vgd_kernel.features.deployments.wires.frames import (
+    Answer,
+    Data,
+    Heard,
+    Open,
+    ToReceiver,
+    write,
+)
+from vgd_kernel.features.deployments.wires.outlet import Outlet
+from vgd_kernel.features.deployments.wires.outlet_events import (
     Begin,
     Bounds,
     Connected,
@@ -27,11 +34,11 @@ from vgd_kernel.services.wires.outlet_events import (
     Sync,
     Synced,
 )
-from vgd_kernel.services.wires.parcels import Parcel, join, values_apart
+from vgd_kernel.services.parcels import Parcel, join, values_apart
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.wires.link import Link
-    from vgd_kernel.services.wires.message_log import MessageLog
+    from vgd_kernel.features.deployments.wires.link import Link
+    from vgd_kernel.features.deployments.wires.message_log import MessageLog
 
 RETRY_S = 1.0
 """Pause before a log that has failed is tried again."""

@@ -14,18 +14,18 @@ from functools import partial
 from ipaddress import ip_address, ip_network
 from typing import TYPE_CHECKING, Any, Protocol
 
+from vgd_kernel.features.deployments.uplink.pace import METERED
+from vgd_kernel.features.deployments.wires.frames import Answer, Welcome, read_by_sender
+from vgd_kernel.features.deployments.wires.outlet_events import Connected, Disconnected
+from vgd_kernel.features.deployments.wires.sockets import LoopSocket, dial, redial, watch
 from vgd_kernel.services.cluster.addresses import host_of
-from vgd_kernel.services.uplink.pace import METERED
-from vgd_kernel.services.wires.frames import Answer, Welcome, read_by_sender
-from vgd_kernel.services.wires.outlet_events import Connected, Disconnected
-from vgd_kernel.services.wires.sockets import LoopSocket, dial, redial, watch
 from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     import zmq
 
+    from vgd_kernel.features.deployments.wires.lane import Lane
     from vgd_kernel.services.security.curve import CurveKeys
-    from vgd_kernel.services.wires.lane import Lane
 
 REFUSED_S = 0.25
 """Pause before a worker that refuses us is asked again: ZeroMQ does not. One that comes back after

@@ -10,8 +10,8 @@ import pandas as pd
 import pytest
 from waiting import until
 
+from vgd_kernel.features.deployments.wires import Bounds, backlogs
 from vgd_kernel.model.network import HttpRequest, HttpResponse
-from vgd_kernel.services.wires import Bounds, backlogs
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 

@@ -6,8 +6,8 @@ import pytest
 import pytest_asyncio
 import zmq
 
+from vgd_kernel.features.deployments.wires import Exchange, Peer
 from vgd_kernel.services.security.curve import CurveKeys
-from vgd_kernel.services.wires import Exchange, Peer
 
 
 class Exchanges:

@@ -19,11 +19,11 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.services.wires.frames import Ack, Open, channel_to
-from vgd_kernel.services.wires.lane import Lane
-from vgd_kernel.services.wires.link import Link, Peer
-from vgd_kernel.services.wires.message_log import Label, MessageLog
-from vgd_kernel.services.wires.outlet_events import Batch, Bounds, Lost, Retry
+from vgd_kernel.features.deployments.wires.frames import Ack, Open, channel_to
+from vgd_kernel.features.deployments.wires.lane import Lane
+from vgd_kernel.features.deployments.wires.link import Link, Peer
+from vgd_kernel.features.deployments.wires.message_log import Label, MessageLog
+from vgd_kernel.features.deployments.wires.outlet_events import Batch, Bounds, Lost, Retry
 from vgd_kernel.system.durable_log import LogInUseError, is_in_use
 from vgd_kernel.system.files import write_private
 
