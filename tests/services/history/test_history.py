@@ -11,6 +11,8 @@ from vgd_kernel.app import start_run
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.history.comparison import compare
+from vgd_kernel.features.history.debugging import debug_pins
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.plan.planner import LazyPlanner
 from vgd_kernel.features.tables.settings import TableSettings
@@ -21,8 +23,6 @@ from vgd_kernel.model.pins import pins_of
 from vgd_kernel.model.secrecy import conceal
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.services.history import writer as writer_module
-from vgd_kernel.services.history.comparison import compare
-from vgd_kernel.services.history.debugging import debug_pins
 from vgd_kernel.services.history.retry import Retry, RetryError
 from vgd_kernel.services.history.stored import StoredRun
 from vgd_kernel.services.history.values import HistoryError

@@ -1,12 +1,13 @@
 """Run history: opens what each node did in a job's run, or with one message of a deployment.
 
-`vgd_kernel.services.history` records, reads, compares and retries. This feature makes that
-available through the REST API, Python and the command line.
+`vgd_kernel.services.history` records, reads and retries. This feature makes that available
+through the REST API, Python and the command line.
 
 - `job_runs`: the histories in the folders of a job's runs, and retries.
 - `questions`: on a worker, records failed messages and a sample of the others. `messages`
   fetches them from the workers, and `store` keeps them.
 - `views`: what can be asked of any stored run. `routes`, `client`, `notebook` and `cli` expose it.
+- `comparison`: what differs between two runs. `debugging`: the pins that reproduce a run.
 - `flow_checks`: reports an invalid ``vgd.history`` of a tab.
 """
 

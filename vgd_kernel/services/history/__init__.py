@@ -8,5 +8,5 @@ written; a message that contained one is not whole, so it cannot be retried.
 - `values`: messages as stored values, and back. `bad_rows`: finds the rows that caused an error.
 - `indexing`: a record as an index. `writer`: keeps the history of a job's run on disk.
 - `stored`: reads a run, and is a source for the data panel.
-- `graph`: what `retry`, `debugging` and `comparison` need to know about a flow's nodes.
+- `graph`: what `retry` and other readers of a run need to know about a flow's nodes.
 """
