@@ -12,6 +12,7 @@ distributes them, collects the ledgers and makes backups.
 - `sharing`: shares, and the **permissions that a share grants**, which never exceed the receiver's
   role. `guests`: which requests these permit. `shares`: the file that stores them.
 - `spaces`: where a space lives (`spaces.home`), and who may do what in it (`spaces.entry`).
+- `group_files`: the files in a group's space.
 - `usage`: `usage.meter` measures, `usage.rulings` decides, and `usage.service` enforces.
 """
 

@@ -13,9 +13,9 @@ from vgd_server.base import Body, VGDHandler
 from vgd_server.people import person_of
 from vgd_server.saving import saving
 
+from vgd_kernel.features.hub.group_files import GroupFiles
 from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.rights.group_files import GroupFiles
 
 
 class FileBody(Body):

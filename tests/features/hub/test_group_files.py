@@ -2,9 +2,9 @@
 
 import pytest
 
+from vgd_kernel.features.hub import group_files
+from vgd_kernel.features.hub.group_files import GroupFiles
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.rights import group_files
-from vgd_kernel.services.rights.group_files import GroupFiles
 
 
 @pytest.fixture
