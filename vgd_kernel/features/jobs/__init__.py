@@ -13,6 +13,7 @@ out.
 - `approvals` and `job_code`: which revision runs where editors may not schedule.
 - `line`: the queue of runs. `execution`: starts them, records their end, and queues a retry.
 - `running`: one run, by papermill or the engine, on this machine or on a Dask worker.
+- `kernel_launcher`: confines the kernel of a notebook that a sandboxed flow runs.
 - Notifications: `telling` decides who gets one, `notifier` and `courier` deliver it.
 - `histories`: the folders in which runs keep what each node did, and their retention.
 - `run_report`: the report of a run. `job_secrets`: keeps secrets out of stored jobs.

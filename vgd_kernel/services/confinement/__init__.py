@@ -12,7 +12,6 @@ comes from a worker is trusted or unpickled. Nodes that would reach past the pol
 - The platform's side: `service`, `zygotes`, `supervisor`, `confined_node`, `place`.
 - `environment_nodes` and `objects`: the same workers run the code of a flow that has its own Python
   packages. Without a policy, they come from a zygote that restricts nothing.
-- `kernel_launcher`: the kernel of a notebook that a sandboxed flow runs.
 - `inside`: what runs in the zygote and its workers. `frames`: what passes between the two sides.
 - The restrictions: `layers`, `view`, `landlock`, `seccomp`, and `meter`, which watches the limits.
 """

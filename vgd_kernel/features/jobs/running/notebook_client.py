@@ -27,7 +27,7 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.reports import Reports
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 
-_LAUNCHER = "vgd_kernel.services.confinement.kernel_launcher"
+_LAUNCHER = "vgd_kernel.features.jobs.kernel_launcher"
 
 _FINISH_FLOWS = """
 import sys

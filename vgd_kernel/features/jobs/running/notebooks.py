@@ -14,6 +14,7 @@ from weakref import WeakKeyDictionary
 
 from vgd_kernel.engine.guard import PolicyGuard
 from vgd_kernel.engine.tracer import current_trace
+from vgd_kernel.features.jobs.kernel_launcher import rules_for
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
 from vgd_kernel.features.jobs.running.cache import Cache, Found, key_of
@@ -28,7 +29,6 @@ from vgd_kernel.features.jobs.running.results import add_result
 from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.model.services import NotebookResult
-from vgd_kernel.services.confinement.kernel_launcher import rules_for
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
 
 

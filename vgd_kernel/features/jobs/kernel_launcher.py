@@ -1,6 +1,6 @@
 """Confines its own process, then becomes the kernel of a notebook that a sandboxed flow runs.
 
-    python -m vgd_kernel.services.confinement.kernel_launcher RULES_FILE PROGRAM ARGUMENT...
+    python -m vgd_kernel.features.jobs.kernel_launcher RULES_FILE PROGRAM ARGUMENT...
 
 A kernel opens files in native code, so Landlock gets the granted paths themselves (`rules_for`). It
 answers on Unix sockets in its scratch folder, connects nowhere and starts no processes.
