@@ -264,16 +264,16 @@ def test_a_service_that_is_not_provided_yet_names_the_feature_to_require():
 
 
 def test_the_core_looks_for_no_node_type_of_a_feature():
-    """It asks for `NodeSpec.roles`. Graphs and notebook nodes are concepts of the core."""
+    """It asks for `NodeSpec.roles`, except where it must not load the types of a flow."""
     types = {name for name, cls in installed().classes.items() if ".features." in cls.__module__}
     root = Path(vgd_kernel.__file__).parent
-    named = {
-        (path.name, name)
-        for path in root.rglob("*.py")
-        if not path.is_relative_to(root / "features")
-        for call in re.findall(
-            r"(?:_type\(|builtin_name\(|\"type\"\] (?:==|in) ).*", path.read_text("utf-8")
-        )
-        for name in types.intersection(re.findall(r'"([a-z2 -]+)"', call))
-    }
-    assert named == {("notebook_nodes.py", "notebook")}
+    files = (path for path in root.rglob("*.py") if not path.is_relative_to(root / "features"))
+    core = "\n".join(path.read_text("utf-8") for path in files)
+    lookups = "\n".join(
+        re.findall(r'(?:_type\(|builtin_name\(|type(?:"[])])? (?:[=!]=|(?:not )?in) ).*', core)
+    )
+    constants = set(re.findall(r"\b[A-Z_]{2,}\b", lookups)) - {"RESERVED"}  # which is frozen
+    for names, value in re.findall(r"^([A-Z_, ]+)(?::.*?)? = (.*(?:\n .*)*)", core, re.M):
+        if constants.intersection(names.split(", ")):
+            lookups += value
+    assert {name for name in types if f'"{name}"' in lookups} == {"python environment"}
