@@ -22,6 +22,26 @@ def test_a_dataframe_node_loads_its_library_beside_the_flows():
     assert told.stdout == "MainThread, import pandas\n"
 
 
+ON_SHORT_THREADS = """
+import threading
+from vgd_kernel.model.js.jsonata import compile_jsonata
+expressions = []
+def evaluate():
+    expressions.append(compile_jsonata("$sum(a)"))
+    print(expressions[-1]({"a": [1, 2]}))
+for _ in range(20):
+    thread = threading.Thread(target=evaluate)
+    thread.start()
+    thread.join()
+    expressions.clear()
+"""
+
+
+def test_jsonata_works_after_the_thread_that_first_used_it_has_ended():
+    done = subprocess.run([sys.executable, "-c", ON_SHORT_THREADS], capture_output=True, text=True)
+    assert (done.returncode, done.stdout, done.stderr) == (0, "3\n" * 20, "")
+
+
 def test_a_library_that_is_missing_is_told_by_who_needs_it():
     loading = load_beside("a_library_that_nobody_has")
     loading.join()

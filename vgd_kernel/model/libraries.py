@@ -7,7 +7,7 @@ import sys
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
-from threading import Thread
+from threading import Event, Thread, current_thread, main_thread
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import NodeConfigError, Problem
@@ -104,6 +104,28 @@ def load_beside(name: str) -> Thread:
     return loading
 
 
+def load_on_lasting_thread(name: str) -> None:
+    """Import a library, if it is installed, on a thread that lasts as long as the process.
+
+    One that contains mimalloc 3.3 crashes the process once the thread that loaded it has ended
+    (https://github.com/microsoft/mimalloc/issues/1287).
+    """
+    if name in sys.modules or current_thread() is main_thread():
+        _load(name)
+        return
+    loaded = Event()
+
+    def load_and_stay() -> None:
+        try:
+            _load(name)
+        finally:
+            loaded.set()
+        Event().wait()
+
+    Thread(target=load_and_stay, name=f"owner of {name}", daemon=True).start()
+    loaded.wait()
+
+
 def _load(name: str) -> None:
     with contextlib.suppress(ImportError):  # who needs it tells that it is missing
         import_module(name)
@@ -116,5 +138,6 @@ __all__ = (
     "is_missing",
     "known_remedy",
     "load_beside",
+    "load_on_lasting_thread",
     "need_libraries",
 )

@@ -6,13 +6,16 @@ makes the next object of the kind.
 
 from __future__ import annotations
 
-from threading import get_ident
+import ctypes
+from threading import get_native_id
 from typing import Generic, TypeVar
 
 Held = TypeVar("Held")
 
 _LEFT: dict[int, list[object]] = {}
-"""What could not be let go of, by the thread that may."""
+"""What could not be let go of, by the thread that may; a new thread would reuse ``ident``."""
+
+ctypes.pythonapi.Py_IncRef(ctypes.py_object(_LEFT))  # or the main thread would free it at exit
 
 
 class OwnThread(Generic[Held]):
@@ -27,12 +30,12 @@ class OwnThread(Generic[Held]):
     def __init__(self, held: Held) -> None:
         """Take an object, and let go of those that others found."""
         self.held = held
-        self._thread = get_ident()
+        self._thread = get_native_id()
         _LEFT.pop(self._thread, None)
 
     def __del__(self) -> None:
         """Leave the object to its thread."""
-        if get_ident() != self._thread:
+        if get_native_id() != self._thread:
             _LEFT.setdefault(self._thread, []).append(self.held)
 
 

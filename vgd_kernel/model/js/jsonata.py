@@ -33,6 +33,7 @@ from vgd_kernel.model.js.jsonata_rewriting import (
 )
 from vgd_kernel.model.js.moments import Moment, MomentLibrary
 from vgd_kernel.model.js.values import to_json_text
+from vgd_kernel.model.libraries import load_on_lasting_thread
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.own_thread import OwnThread
 from vgd_kernel.model.table_values import own_value
@@ -122,6 +123,7 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
 @cache
 def has_jsonatapy() -> bool:
     """Tell whether the native library is usable; it has no wheels for some platforms."""
+    load_on_lasting_thread("jsonatapy")
     try:
         import jsonatapy
     except ImportError:
