@@ -1,7 +1,7 @@
 """Keeps the module paths of earlier versions importable.
 
 Programs, configuration files and stored pickles name such paths. ``moved_modules.txt`` maps them to
-today's; it is read only when an import below `vgd_kernel` would otherwise fail.
+today's; it is read only when an import below `vgd_kernel` or `vgd_server` would otherwise fail.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from importlib.machinery import ModuleSpec
 from types import CodeType, ModuleType
 from typing import Any, TypeVar
 
-_ROOT = "vgd_kernel."
+_ROOT, _SERVER = "vgd_kernel.", "vgd_server."
 
 NamedT = TypeVar("NamedT")
 
@@ -27,7 +27,10 @@ def moved() -> dict[str, tuple[str, ...]]:
 
     lines = files("vgd_kernel").joinpath("moved_modules.txt").read_text("utf-8").splitlines()
     rows = (line.split() for line in lines if line and not line.startswith("#"))
-    return {_ROOT + old: tuple(_ROOT + name for name in new) for old, *new in rows}
+    return {
+        old if old.startswith(_SERVER) else _ROOT + old: tuple(_ROOT + name for name in new)
+        for old, *new in rows
+    }
 
 
 def keep_moved_names(module: str) -> None:
@@ -64,10 +67,11 @@ class MovedModules:
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         """Return the specification of an old path, None for any other name."""
-        if not name.startswith(_ROOT) or name not in moved():
+        if not name.startswith((_ROOT, _SERVER)) or name not in moved():
             return None
         is_package = any(old.startswith(f"{name}.") for old in moved())
-        return ModuleSpec(name, self, is_package=is_package)  # type: ignore[arg-type]
+        # `python -m` puts the origin in sys.argv[0], where libraries expect a string
+        return ModuleSpec(name, self, origin=name, is_package=is_package)  # type: ignore[arg-type]
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Leave the creation of the module to Python."""

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import vgd_kernel._moved_modules  # noqa: F401 - finds old paths, such as vgd_server.hub
+
 
 def _jupyter_server_extension_points() -> list[dict[str, Any]]:
     from vgd_server.app import VGDServerApp

@@ -14,7 +14,7 @@ from vgd_kernel.model import installed
 
 def test_every_row_of_the_table_leads_to_modules_that_exist():
     homes = {home for homes in moved().values() for home in homes}
-    assert [home for home in homes if not getattr(find_spec(home), "origin", None)] == []
+    assert [home for home in homes if not getattr(find_spec(home), "has_location", False)] == []
 
 
 def test_an_old_path_gives_the_same_module_and_classes():

@@ -115,7 +115,7 @@ def test_a_new_hub_keeps_spaces_apart_enforces_roles_confines_code_and_leaks_no_
     month.stop()
 
 
-@pytest.mark.long("features/hub", "features/backup", "server/hub")
+@pytest.mark.long("features/hub", "features/backup")
 def test_a_hub_lives_through_a_month(month: Month) -> None:
     the_hub_is_made(month)
     ada, mia = month.log_in("ada"), month.log_in("mia")

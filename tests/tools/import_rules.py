@@ -19,16 +19,29 @@ ROOT = Path(__file__).parents[2]
 FOR_TYPE_CHECKERS = ("vgd_kernel",)
 """These modules tell type checkers what discovery finds at run time."""
 
-SURFACES = ("cli", "notebook", "preload", "routes", "server")
+WEB = ("extension", "routes", "web_service")
+"""The modules and packages of a feature that may need Tornado and Jupyter Server."""
+
+SURFACES = ("cli", "notebook", "preload", "server", *WEB)
 """The parts of a feature that may import what is assembled from all features."""
 
 ASSEMBLED = ("vgd_kernel.app", "vgd_kernel.cli", "vgd_kernel.notebook")
 
-FOR_ROUTES = tuple(
+FOR_FEATURES = tuple(
     f"vgd_server.{name}"
-    for name in ("access", "auditing", "base", "forwarding", "people", "saving", "watching")
+    for name in (
+        "access",
+        "auditing",
+        "base",
+        "forwarding",
+        "people",
+        "pod",
+        "routes",
+        "saving",
+        "watching",
+    )
 )
-"""What the server extension offers to the routes of features."""
+"""What the server extension offers to features."""
 
 
 def is_within(module, *packages):
@@ -52,11 +65,10 @@ def broken_rule(importer, imported, declared):
     if not own:
         if other and is_within(importer, "vgd_kernel"):
             return "the core imports no feature"
-    elif is_within(imported, "vgd_server"):
-        if not is_within(part, "routes") or not is_within(imported, *FOR_ROUTES):
-            return "of the server extension, only a feature's routes import the base of handlers"
-    elif is_within(path, "routes") and not is_within(part, "routes"):
-        return "only routes import routes, which need Tornado"
+    elif (is_within(imported, "vgd_server") or is_within(path, *WEB)) and not is_within(part, *WEB):
+        return f"only a feature's {', '.join(WEB)} may import what needs Tornado"
+    elif is_within(imported, "vgd_server") and not is_within(imported, *FOR_FEATURES):
+        return "the server extension does not offer that to features"
     elif is_within(imported, *ASSEMBLED) and not is_within(part, *SURFACES):
         return f"only a feature's {', '.join(SURFACES)} may import that"
     elif other and other != own:

@@ -78,7 +78,7 @@ mv $venv $root/opt/
 # builders do not keep the times of files. Some packages ship files that are no Python, as templates.
 if [ "$bytecode" = yes ]; then
   unused='/(lib2to3|pydoc_data|pydantic/v1|semconv/_incubating)/'
-  [ "$kind" != worker ] || unused+='|/(dask/(array|dataframe)|distributed/dashboard|vgd_server)/'
+  [ "$kind" != worker ] || unused+='|/(dask/(array|dataframe)|distributed/dashboard|vgd_server|hub/web_service)/'
   python3 -W ignore -m compileall -qq -j 0 --invalidation-mode unchecked-hash -s $root -p / -x "$unused" \
     "$root/usr/lib/$interpreter" "$root$packages" || true
 fi

@@ -13,12 +13,12 @@ from goals import NO_GOAL, Row, single
 from ports import free_port
 from processes import Processes
 from servers import start_hub
-from vgd_server.hub.chart_values import hub_values
 from waiting import wait_until
 
 from kube.control_plane import NAMESPACE, ROOT, ControlPlane
 from kube.flows import holder
 from kube.scaling import installed
+from vgd_kernel.features.hub.web_service.chart_values import hub_values
 
 SERVICE_TOKEN, KEEPER_TOKEN = "token-of-the-service", "token-of-who-keeps-users"
 

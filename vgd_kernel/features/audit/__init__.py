@@ -10,4 +10,4 @@ changed or missing entry is detected.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(exports=("differences", "log"))
+FEATURE = Feature(exports=("differences", "log", "routes"))

@@ -6,6 +6,7 @@ then renames them, so it happens completely or not at all.
 
 - Backing up: `contents` and `walking` select files, `snapshots` copies each consistently, and
   `writing` makes the archive. `command` starts the process, and `plans` schedules it.
+  `hub_chore` follows a hub's plan.
 - Restoring: `reading` validates the archive, `targets` checks the destinations, and `restoring`
   and `staging` put it in place. `revocations` keeps removed devices out.
 - The format: `manifest`, `compression`, and `sealing` (encryption with age).
@@ -13,4 +14,4 @@ then renames them, so it happens completely or not at all.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("hub", "jobs"))
+FEATURE = Feature(requires=("audit", "hub", "jobs"))

@@ -14,4 +14,4 @@ of its own, so it may be killed at any moment.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments",))
+FEATURE = Feature(requires=("deployments",), exports=("api", "operator.manifests"))

@@ -9,9 +9,14 @@ import jsonschema
 import pytest
 import yaml
 from kube.control_plane import CHART, ROOT, program
-from vgd_server.hub.chart_values import hub_values
-from vgd_server.hub.space_pods import mount_user_claim, objects_of, slug, user_claims
 
+from vgd_kernel.features.hub.web_service.chart_values import hub_values
+from vgd_kernel.features.hub.web_service.space_pods import (
+    mount_user_claim,
+    objects_of,
+    slug,
+    user_claims,
+)
 from vgd_kernel.features.kubernetes.operator import manifests
 from vgd_kernel.features.kubernetes.operator.document import deployment_request
 from vgd_kernel.features.kubernetes.operator.needs import Needs

@@ -1,4 +1,4 @@
-"""Shares and spaces. A hub's service answers these (`vgd_server.hub.share_routes`).
+"""Shares and spaces. A hub's service answers these (`web_service.share_routes`).
 
 A server in a hub hands them on. Elsewhere everybody sees all that their role allows, and there is
 nobody to share with.

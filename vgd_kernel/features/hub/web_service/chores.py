@@ -1,4 +1,4 @@
-"""What the service does for the hub as a whole: backups by the clock, limits, the use of spaces."""
+"""What the service does for the hub as a whole: limits, usage, and other features' chores."""
 
 from __future__ import annotations
 
@@ -6,38 +6,35 @@ import asyncio
 import contextlib
 import json
 import logging
-import time
 from collections.abc import Awaitable, Callable
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
 from pydantic import ValidationError
+from vgd_server.forwarding import API, Forwarder
 from yarl import URL
 
-from vgd_kernel.features.backup.command import BackupCommand
-from vgd_kernel.features.backup.plans import read_plan, write_plan
+from vgd_kernel.feature import parts
 from vgd_kernel.features.hub.spaces import SpaceSettings
 from vgd_kernel.features.hub.spaces.hub_note import SERVICE_LOCK, HubNote, write_note
 from vgd_kernel.features.hub.usage.limits import table_json
 from vgd_kernel.features.hub.usage.of_hub import ASK_EVERY_S, HubUsage, SpaceReport
+from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.sizes import size_text
 from vgd_kernel.services.finding import ServerPlace
-from vgd_kernel.settings import process_environment
 from vgd_kernel.system.files import atomic_writer
 from vgd_kernel.system.sqlite import lock
 from vgd_kernel.system.tasks import TaskSet
-from vgd_server.forwarding import API, Forwarder
-from vgd_server.hub.running_spaces import RunningSpaces
 
 FILES_S = 2.0
-"""How often the limits and the plan are read: commands in the hub's folder change them."""
+"""How often the limits are read and chores run: commands in the hub's folder change both."""
 
 ANSWER_S = 15.0
 """A space that takes longer does not hold up the figures of the others."""
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.hub.chores")  # logging configurations name it
 
 
 class Chores:
@@ -76,7 +73,8 @@ class Chores:
             except (OSError, VgdError) as error:
                 logger.warning("%s", error)
         self._tasks.spawn(_every(FILES_S, lambda: asyncio.to_thread(self._publish)))
-        self._tasks.spawn(_every(FILES_S, self._back_up_when_due))
+        for chore in parts("hub_chore"):
+            self._tasks.spawn(_every(FILES_S, partial(chore.run, self._note, spaces.audit)))
         self._tasks.spawn(_every(ASK_EVERY_S, self.collect))
 
     async def close(self) -> None:
@@ -123,32 +121,6 @@ class Chores:
         self._limits.parent.chmod(0o711)
         with atomic_writer(self._limits, mode=0o644, preserve=False, sync=False) as file:
             file.write(text.encode("ascii"))
-
-    async def _back_up_when_due(self) -> None:
-        folder = self._note.spaces
-        plan = await asyncio.to_thread(read_plan, folder)
-        if plan is None or (due_s := plan.due()) is None or time.time() < due_s:
-            return
-        change: dict[str, Any] = {"kind": "hub", "name": self._note.folder.name}
-        try:
-            summary = await BackupCommand(self._note.folder, process_environment()).make(plan.order)
-        except VgdError as error:
-            logger.error("The hub backup failed: %s", error)
-            status, after = 500, {"error": str(error)}
-        else:
-            status, after = (
-                200,
-                {"archive": summary["archive"], "size": size_text(summary["bytes"])},
-            )
-            for number, warning in enumerate(summary["warnings"], 1):
-                logger.warning("Hub backup: %s", warning)
-                after[f"warning {number}"] = warning
-        change |= {"action": "backed up", "after": after}
-        self._spaces.audit.note("backup of the hub", status, who="vgd", change=change)
-        if await asyncio.to_thread(read_plan, folder) == plan:
-            await asyncio.to_thread(
-                write_plan, folder, plan.model_copy(update={"since": time.time()})
-            )
 
 
 async def _every(pause_s: float, work: Callable[[], Awaitable[None]]) -> None:

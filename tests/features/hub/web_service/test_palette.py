@@ -1,8 +1,8 @@
 """The packages that a hub's administrator allows are those that its spaces install and run."""
 
 import pytest
-from vgd_server.hub.palette import palette_variables
 
+from vgd_kernel.features.hub.web_service.palette import palette_variables
 from vgd_kernel.settings import Settings
 
 

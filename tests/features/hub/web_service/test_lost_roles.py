@@ -1,9 +1,9 @@
 """What follows for the jobs and deployments of a space from what people may do now."""
 
 import pytest
-from vgd_server.hub.lost_roles import Work, rule
-from vgd_server.hub.owners import HubUser
 
+from vgd_kernel.features.hub.web_service.lost_roles import Work, rule
+from vgd_kernel.features.hub.web_service.owners import HubUser
 from vgd_kernel.model.rights import ROLES
 
 PLANT = frozenset({"plant"})

@@ -13,24 +13,24 @@ from urllib.parse import urlsplit
 from jupyterhub.services.auth import HubOAuth, HubOAuthCallbackHandler
 from tornado.httpserver import HTTPServer
 from tornado.web import Application
+from vgd_server.forwarding import Forwarder
 
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.folder import spaces_folder
+from vgd_kernel.features.hub.web_service.chores import Chores
+from vgd_kernel.features.hub.web_service.gateway import routes
+from vgd_kernel.features.hub.web_service.owners import Owners
+from vgd_kernel.features.hub.web_service.relay import MailHandler, Relay, VaultHandler
+from vgd_kernel.features.hub.web_service.relay_broker import BrokerHandler
+from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
+from vgd_kernel.features.hub.web_service.sharing import Sharing
+from vgd_kernel.features.hub.web_service.whole_hub import hub_routes
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.heavy.gateway import MARK as GATEWAY
 from vgd_kernel.settings import process_environment, read_settings, whole_environment
 from vgd_kernel.system.http import origin_of
 from vgd_kernel.system.signals import on_stop_request
-from vgd_server.forwarding import Forwarder
-from vgd_server.hub.chores import Chores
-from vgd_server.hub.gateway import routes
-from vgd_server.hub.owners import Owners
-from vgd_server.hub.relay import MailHandler, Relay, VaultHandler
-from vgd_server.hub.relay_broker import BrokerHandler
-from vgd_server.hub.running_spaces import RunningSpaces
-from vgd_server.hub.sharing import Sharing
-from vgd_server.hub.whole_hub import hub_routes
 
 RELAY_ROUTES = [
     ("/relay/([^/]+)/mail", MailHandler),

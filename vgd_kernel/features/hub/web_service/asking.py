@@ -7,19 +7,19 @@ from typing import Any
 
 from jupyterhub.services.auth import HubOAuthenticated
 from tornado import web
+from vgd_server.forwarding import API, Forwarder
+from vgd_server.people import Person, hub_roles, looking
 from yarl import URL
 
 from vgd_kernel.features.hub.sharing import Grants, Share, granted_by
 from vgd_kernel.features.hub.spaces import SHARED, permissions_in
 from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
+from vgd_kernel.features.hub.web_service.sharing import Sharing
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.rights import granted
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.rights import RightsSettings
-from vgd_server.forwarding import API, Forwarder
-from vgd_server.hub.running_spaces import RunningSpaces
-from vgd_server.hub.sharing import Sharing
-from vgd_server.people import Person, hub_roles, looking
 
 User = dict[str, Any]
 """A user as the hub describes them: ``name``, ``groups``, ``scopes``."""

@@ -13,20 +13,25 @@ from urllib.parse import quote
 
 import aiohttp
 from tornado import web, websocket
-
-from vgd_kernel.features.hub import guests
-from vgd_kernel.features.hub.sharing import Grants
-from vgd_kernel.features.jobs.routes.report_page import POLICY, no_report_page
-from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.finding import ServerPlace
 from vgd_server.forwarding import API, Forwarder, changing_action, relay, send_on, target
-from vgd_server.hub.asking import FromHub, User
-from vgd_server.hub.page import page_of
-from vgd_server.hub.running_spaces import RunningSpaces
-from vgd_server.hub.share_routes import BelongingHandler, ShareHandler, SharesHandler, belonging
 from vgd_server.people import HEADER, Person, looking
 from vgd_server.routes import templates
 from vgd_server.watching import change_in
+
+from vgd_kernel.features.hub import guests
+from vgd_kernel.features.hub.sharing import Grants
+from vgd_kernel.features.hub.web_service.asking import FromHub, User
+from vgd_kernel.features.hub.web_service.page import page_of
+from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
+from vgd_kernel.features.hub.web_service.share_routes import (
+    BelongingHandler,
+    ShareHandler,
+    SharesHandler,
+    belonging,
+)
+from vgd_kernel.features.jobs.routes.report_page import POLICY, no_report_page
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.finding import ServerPlace
 
 GUEST_ROUTES = guests.GuestRoutes(templates())
 

@@ -15,21 +15,21 @@ from dataclasses import dataclass
 from functools import cache
 
 import httpx
+from vgd_server.people import HEADER, Person
 
 from vgd_kernel.features.hub.folder import ADMIN_SERVICE
 from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.web_service.owners import HubUser
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.finding import ServerPlace
-from vgd_server.hub.owners import HubUser
-from vgd_server.people import HEADER, Person
 
 ANSWER_S = 30.0
 
 _trust = cache(httpx.create_ssl_context)
 """A client would read the certificates anew, which costs more than all its requests."""
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.hub.lost_roles")  # logging configurations name it
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,12 +12,12 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from traitlets.config import LazyConfigValue
+from vgd_server.people import HUB_SCOPE
 
 from vgd_kernel.features.hub.address import PARTS, bind_url, public_url
+from vgd_kernel.features.hub.web_service.owners import GATEWAY_ACCESS, RUNS, SCOPES, TOKEN_SCOPE
 from vgd_kernel.model.rights import PERMISSIONS, ROLES, granted
 from vgd_kernel.services.heavy.gateway import MARK
-from vgd_server.hub.owners import GATEWAY_ACCESS, RUNS, SCOPES, TOKEN_SCOPE
-from vgd_server.people import HUB_SCOPE
 
 ACCESS = "access:services!service=vgd"
 

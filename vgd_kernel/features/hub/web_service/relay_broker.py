@@ -13,11 +13,11 @@ import logging
 
 from tornado import web, websocket
 
+from vgd_kernel.features.hub.web_service.relay import FromSpace
 from vgd_kernel.features.jobs.topics import broker_options
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.network.mqtt_packets import PacketReader, connect_packet, frame
 from vgd_kernel.system.tasks import TaskSet
-from vgd_server.hub.relay import FromSpace
 
 CONNECT_TIMEOUT_S = 20.0
 
@@ -31,7 +31,7 @@ _CONNECT = 1
 _PASSED = frozenset({4, 5, 7, 8, 10, 12, 14})
 """PUBACK, PUBREC, PUBCOMP, SUBSCRIBE, UNSUBSCRIBE, PINGREQ and DISCONNECT."""
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.hub.relay_broker")  # logging configurations name it
 
 
 class BrokerHandler(FromSpace, websocket.WebSocketHandler):

@@ -32,6 +32,7 @@ from vgd_kernel.features.hub.spaces import SpaceHome, SpaceSettings, home_of
 from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.features.hub.spaces.variables import relays_vault, vault_files, without_credentials
+from vgd_kernel.features.hub.web_service.owners import RUNS, HubUser, Owners
 from vgd_kernel.features.jobs.mail import MOST_BYTES, Mail, MailBody, Rejection, send_by_smtp
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.confinement import listed
@@ -41,7 +42,6 @@ from vgd_kernel.services.secrets.vault_api import VaultApi
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.settings import Settings
 from vgd_kernel.system.http import RateLimiter
-from vgd_server.hub.owners import RUNS, HubUser, Owners
 
 MAX_RECIPIENTS = 100
 """Of one email; every mail server accepts so many (RFC 5321, 4.5.3.1.8)."""
@@ -56,7 +56,7 @@ _VARIABLES = {
 
 BodyT = TypeVar("BodyT", bound=BaseModel)
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.hub.relay")  # logging configurations name it
 
 
 @dataclass(frozen=True, slots=True)

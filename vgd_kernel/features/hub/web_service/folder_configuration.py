@@ -8,15 +8,16 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from vgd_server.people import HUB_SCOPE
+
 from vgd_kernel.features.hub.accounts import is_root
 from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, HubFolder
 from vgd_kernel.features.hub.process import jupyter_command, search_path
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.entry import ROLE_GROUPS
+from vgd_kernel.features.hub.web_service.configuration import ACCESS, configure, set_before
 from vgd_kernel.settings import read_settings, whole_environment
-from vgd_server.hub.configuration import ACCESS, configure, set_before
-from vgd_server.people import HUB_SCOPE
 
 KEEPS_PEOPLE = ("admin:users", "admin:groups", "admin:servers", "list:users", "list:groups")
 """What the hub's admin page needs. It does not open people's servers."""

@@ -10,16 +10,16 @@ import json
 from typing import Any
 
 from tornado import web
+from vgd_server.access import refusal
+from vgd_server.forwarding import API
 
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.audit.routes import MOST, question_of
 from vgd_kernel.features.hub.routes.usage import span_of
 from vgd_kernel.features.hub.usage.limits import LimitError, Limits, limit_change, table_json
+from vgd_kernel.features.hub.web_service.asking import FromHub
+from vgd_kernel.features.hub.web_service.chores import Chores
 from vgd_kernel.services.finding import WHOLE_HUB
-from vgd_server.access import refusal
-from vgd_server.forwarding import API
-from vgd_server.hub.asking import FromHub
-from vgd_server.hub.chores import Chores
 
 NEEDED = "spaces:change"
 

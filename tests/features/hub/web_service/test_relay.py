@@ -14,11 +14,11 @@ from pydantic import SecretStr
 from tornado.httpserver import HTTPServer
 from tornado.testing import bind_unused_port
 from tornado.web import Application
-from vgd_server.hub.__main__ import RELAY_ROUTES
-from vgd_server.hub.owners import HubUser
-from vgd_server.hub.relay import Relay
 from waiting import until
 
+from vgd_kernel.features.hub.web_service.__main__ import RELAY_ROUTES
+from vgd_kernel.features.hub.web_service.owners import HubUser
+from vgd_kernel.features.hub.web_service.relay import Relay
 from vgd_kernel.features.jobs.mail import Attachment, Mail
 from vgd_kernel.features.jobs.mail_route import send_mail
 from vgd_kernel.features.jobs.settings import ScheduleSettings

@@ -16,19 +16,19 @@ from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names, writ
 from vgd_kernel.features.hub.spaces import home_of
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
+from vgd_kernel.features.hub.web_service.lost_roles import enforce, rule, work_of
+from vgd_kernel.features.hub.web_service.owners import HubUser, Owners
+from vgd_kernel.features.hub.web_service.palette import palette_variables
+from vgd_kernel.features.hub.web_service.relay import Relay
+from vgd_kernel.features.hub.web_service.space_pods import SpacePod, SpacePods
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.headless import HeadlessServer, Order
 from vgd_kernel.settings import Settings
 from vgd_kernel.system.tasks import cancel_and_wait, every
-from vgd_server.hub.lost_roles import enforce, rule, work_of
-from vgd_server.hub.owners import HubUser, Owners
-from vgd_server.hub.palette import palette_variables
-from vgd_server.hub.relay import Relay
-from vgd_server.hub.space_pods import SpacePod, SpacePods
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.hub.running_spaces")  # logging configurations name it
 
 
 @dataclass(slots=True)

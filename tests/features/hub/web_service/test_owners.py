@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
-from vgd_server.hub import owners as owners_module
-from vgd_server.hub.owners import NOTE, SCOPES, Owners
 
+from vgd_kernel.features.hub.web_service import owners as owners_module
+from vgd_kernel.features.hub.web_service.owners import NOTE, SCOPES, Owners
 from vgd_kernel.services.heavy.hub_token import TokenFile
 
 pytestmark = pytest.mark.asyncio

@@ -13,8 +13,8 @@ from typing import Any
 
 from traitlets.config import Config
 
+from vgd_kernel.features.hub.web_service.configuration import configure
 from vgd_kernel.model.rights import ROLES
-from vgd_server.hub.configuration import configure
 
 PORT = 8814
 

@@ -9,14 +9,14 @@ from urllib.parse import quote
 
 from pydantic import ValidationError
 from tornado import web
+from vgd_server.access import refusal
+from vgd_server.people import Person
 
 from vgd_kernel.features.hub.sharing import Share, SharePlan
 from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.web_service.asking import FromHub, User
+from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.model.errors import FlowError, wanted
-from vgd_server.access import refusal
-from vgd_server.hub.asking import FromHub, User
-from vgd_server.hub.running_spaces import RunningSpaces
-from vgd_server.people import Person
 
 
 class _InSpace(FromHub):

@@ -24,12 +24,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import httpx
+from vgd_server.pod import PORT
 
 from vgd_kernel.features.kubernetes.api import Json, KubernetesApi, KubernetesError, manifest
 from vgd_kernel.features.kubernetes.operator.manifests import HTTP_PORT, chart_options
 from vgd_kernel.model.errors import PlatformError, ServerError
 from vgd_kernel.services.finding import ServerPlace
-from vgd_server.pod import PORT
 
 SPACE_LABEL = "visualgriddev.io/space"
 
@@ -43,7 +43,7 @@ _TOKEN = "VGD_SERVER_TOKEN"  # noqa: S105 - the name of a variable
 _PATHS = ("VGD_HUB_LIMITS", "VGD_SPACE_POD", "VGD_SPACES_DIR", "VGD_STATE_DIR")
 """Of the service's own pod; a space has no such files, and would be replaced when they move."""
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.hub.space_pods")  # logging configurations name it
 
 
 @dataclass(slots=True)

@@ -17,7 +17,7 @@ from vgd_kernel.system.tasks import cancel_and_wait, every
 LOOK_EVERY_S = 15.0
 """How often the hub is asked whether the people of the shares are still there."""
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.hub.sharing")  # logging configurations name it
 
 
 class Directory(Protocol):

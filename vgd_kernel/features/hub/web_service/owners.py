@@ -46,7 +46,7 @@ GATEWAY_AUTH = "vgd_kernel.services.heavy.hub_token.TokenFile"
 TRY_AGAIN_S = 60.0
 """Pause after a token that could not be renewed."""
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.hub.owners")  # logging configurations name it
 
 
 @dataclass(frozen=True, slots=True)

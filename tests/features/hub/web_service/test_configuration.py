@@ -3,7 +3,8 @@
 import asyncio
 
 from traitlets.config import Config
-from vgd_server.hub.configuration import configure
+
+from vgd_kernel.features.hub.web_service.configuration import configure
 
 
 def test_scopes_roles_and_services_of_the_administrator_are_joined():

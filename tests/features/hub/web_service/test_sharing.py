@@ -11,15 +11,15 @@ from tornado.httpserver import HTTPServer
 from tornado.testing import bind_unused_port
 from tornado.web import Application
 from vgd_server.forwarding import Forwarder
-from vgd_server.hub.asking import FromHub
-from vgd_server.hub.gateway import WITHDRAWN, routes
-from vgd_server.hub.sharing import Sharing
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 
 import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.features.hub.web_service.asking import FromHub
+from vgd_kernel.features.hub.web_service.gateway import WITHDRAWN, routes
+from vgd_kernel.features.hub.web_service.sharing import Sharing
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.notebook import server as notebook_server
