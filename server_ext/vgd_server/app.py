@@ -14,6 +14,7 @@ from jupyter_server.extension.application import ExtensionApp
 from jupyter_server.utils import url_path_join
 from traitlets import Unicode
 
+from vgd_kernel.feature import extended
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.telemetry.logs import json_handler, log_deployments
@@ -65,7 +66,8 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         settings = cache(partial(self._read, environment))
         self._log_with_the_server(settings)
         self.settings["vgd_settings"] = settings
-        self.settings[SETTING] = PlatformKeeper(self.serverapp, environment, settings)
+        keeper = extended(PlatformKeeper, "extension")
+        self.settings[SETTING] = keeper(self.serverapp, environment, settings)
         self.settings["vgd_watches"] = watches()
         self.settings["vgd_forwarder"] = Forwarder()
         hub_token = environment.get("JUPYTERHUB_API_TOKEN", "")

@@ -34,6 +34,7 @@ FOR_FEATURES = tuple(
         "auditing",
         "base",
         "forwarding",
+        "keeper",
         "people",
         "pod",
         "routes",

@@ -13,12 +13,11 @@ import pytest
 import pytest_asyncio
 from mesh.rig import HOST
 from ports import free_port
-from vgd_server import grouping, leading
 from vgd_server.forwarding import ElsewhereError
-from vgd_server.keeper import PlatformKeeper
 from waiting import until
 
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.servers.extension import SeatKeeper, grouping, leading
 from vgd_kernel.features.servers.joining import join
 from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -61,7 +60,7 @@ async def make(tmp_path, monkeypatch):
             identity_provider=SimpleNamespace(token=f"token-{name}"),
             web_app=SimpleNamespace(settings={"last_activity_times": {}}),
         )
-        keeper = PlatformKeeper(app, {}, lambda: settings)
+        keeper = SeatKeeper(app, {}, lambda: settings)
         keeper.name, keeper.store = name, settings.store
         made.append((keeper, api))
         return keeper

@@ -12,6 +12,8 @@ A server whose term has lapsed renews no worker's lease. A single server starts 
 - `sharing` and `records`: secrets and the workers' authority are files, merged through etcd.
 - `joining`, `leaving` and `roster`: membership. `gate` and `keys`: the TLS port between servers.
 - `standby`: answers reads while nobody leads.
+- `extension`: the Jupyter server's side. `extension.leading` runs the platform while this server
+  leads, and `extension.grouping` goes from one server to several and back.
 """
 
 from vgd_kernel.feature import Feature

@@ -17,6 +17,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from vgd_server.forwarding import ELECTION_POLL_S, ELECTION_WAIT_S, ElsewhereError
+
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import parts
 from vgd_kernel.features.deployments.lease import boot_clock
@@ -36,9 +38,8 @@ from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.identity import KEY
 from vgd_kernel.settings import Settings, identity_folder, secrets_folder, security_folder
 from vgd_kernel.system.files import write_private
-from vgd_server.forwarding import ELECTION_POLL_S, ELECTION_WAIT_S, ElsewhereError
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.leading")  # logging configurations name it
 
 
 class GroupKeeper:

@@ -12,17 +12,17 @@ from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.servers import leaving
 from vgd_kernel.features.servers.errors import GroupError
+from vgd_kernel.features.servers.extension.leading import GroupKeeper
 from vgd_kernel.features.servers.member import Member
 from vgd_kernel.features.servers.replica import NOTHING
 from vgd_kernel.features.servers.seat import Address
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.process import last_lines
-from vgd_server.leading import GroupKeeper
 
 FOUNDING_LIMIT_S = 25.0
 """Time for the first etcd to start; it takes one or two seconds."""
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_server.grouping")  # logging configurations name it
 
 
 async def begin_group(group: GroupKeeper, platform: Platform) -> None:

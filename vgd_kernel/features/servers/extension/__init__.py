@@ -1,0 +1,197 @@
+"""Lets a Jupyter server be one of several; a single server imports nothing else of this."""
+
+from __future__ import annotations
+
+import asyncio
+import sqlite3
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from vgd_server.keeper import PlatformKeeper
+
+from vgd_kernel.app import Platform
+from vgd_kernel.model.errors import FlowError, PlatformError
+from vgd_kernel.services.finding import note_holder
+from vgd_kernel.services.store import StateInUseError
+from vgd_kernel.services.store.store import is_replica
+from vgd_kernel.system.sqlite import lock
+from vgd_kernel.system.tasks import cancel_and_wait
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.servers.extension.leading import GroupKeeper
+    from vgd_kernel.features.servers.member import Member
+
+
+class SeatKeeper(PlatformKeeper):
+    """Leaves the platform to a `GroupKeeper` while the state folder has a seat in a group."""
+
+    def __init__(self, *arguments: Any) -> None:
+        """See `PlatformKeeper`."""
+        super().__init__(*arguments)
+        self._group: GroupKeeper | None = None
+        self._grouping: asyncio.Task[None] | None = None
+        self._seat_lock: sqlite3.Connection | None = None
+        self._regrouping = asyncio.Lock()
+
+    async def await_leader(self, until_s: float) -> None:
+        """Wait for the end of an election, at most until a monotonic time."""
+        await super().await_leader(until_s)
+        if self._group is not None:
+            await self._group.await_leader(until_s)
+
+    def has_work(self) -> bool:
+        """Count membership as work, because the others need a majority."""
+        return self._group is not None or super().has_work()
+
+    @property
+    def _is_open(self) -> bool:
+        return self._group is not None or super()._is_open
+
+    async def _current(self) -> Platform:
+        return await (super()._current() if self._group is None else self._group.get())
+
+    async def _start(self) -> None:
+        await (self._take_seat() if is_replica(self._folder) else super()._start())
+
+    def _tasks(self) -> list[asyncio.Task[None] | None]:
+        return [*super()._tasks(), self._grouping]
+
+    async def _close(self) -> None:
+        if self._group is not None:
+            note_holder(self._folder, None)
+            await self._leave_seat()
+        await super()._close()
+
+    async def describe_servers(self) -> dict[str, Any]:
+        """Return the servers, and why changes wait, as JSON."""
+        await self._open()
+        if self._group is None:
+            return {"servers": [], "problem": ""}
+        campaign = self._group.member.campaign
+        problem = "" if campaign.leader_name else campaign.why_waiting()
+        return {"servers": self._group.member.servers(), "problem": problem}
+
+    async def invite(self, lifetime_s: float) -> str:
+        """Return a token for one more server; a single server becomes the first of several.
+
+        Raises:
+            FlowError: Something is missing for that.
+            PlatformError: etcd does not start, or has no majority.
+        """
+        async with self._regrouping:
+            await self._open()
+            group = self._group or await self._found()
+        from vgd_kernel.features.servers.joining import invite
+
+        member = group.member
+        if not member.has_majority:
+            raise PlatformError(member.campaign.why_waiting())
+        return await asyncio.to_thread(invite, member.etcd, member.keys, lifetime_s=lifetime_s)
+
+    async def remove_server(self, name: str) -> None:
+        """Remove another server; raises as `invite` does."""
+        async with self._regrouping:
+            await self._open()
+            if self._group is None:
+                raise FlowError(f"Server {name!r} was not found. This is the only server.")
+            from vgd_kernel.features.servers.extension.grouping import remove_server
+
+            await remove_server(self._group.member, name)
+
+    async def dissolve(self, *, force: bool) -> None:
+        """Go on as the only server, with ``force`` also without a majority; see `invite`."""
+        async with self._regrouping:
+            await self._open()
+            if (group := self._group) is None:
+                return
+            from vgd_kernel.features.servers.extension import grouping
+
+            if force and not await grouping.reaches_majority(group.member):
+                await grouping.take_what_is_here(group.member)
+            else:
+                await grouping.remove_others(group)
+            async with self._lock:
+                await cancel_and_wait(self._grouping)
+                self._platform = await group.release()
+                await self._leave_seat(then=grouping.forget)
+            await self._open()
+
+    async def _found(self) -> GroupKeeper:
+        from vgd_kernel.features.servers.seat import require_extra
+
+        settings, platform = self._settings(), self._platform
+        assert platform is not None
+        require_extra()
+        from vgd_kernel.features.servers.extension.grouping import begin_group
+        from vgd_kernel.features.servers.joining import found
+
+        await asyncio.to_thread(found, self._folder, settings.store, settings.cluster.listen)
+        self._hold_seat()
+        try:
+            group = self._new_group()
+            await begin_group(group, platform)
+        except BaseException:
+            self._free_seat()
+            raise
+        self._platform = None
+        self._keep(group)
+        return group
+
+    async def _take_seat(self) -> None:
+        self._hold_seat()
+        try:
+            group = self._new_group()
+            try:
+                await group.member.start()
+            except BaseException:
+                await group.close()
+                raise
+        except BaseException:
+            self._free_seat()
+            raise
+        note_holder(self._folder, self._place)
+        self._keep(group)
+
+    def _new_group(self) -> GroupKeeper:
+        from vgd_kernel.features.servers.seat import require_extra
+
+        require_extra()
+        from vgd_kernel.features.servers.extension.leading import GroupKeeper
+
+        return GroupKeeper(self._settings(), self._folder, self._place, self._make)
+
+    def _keep(self, group: GroupKeeper) -> None:
+        async def until_removed() -> None:
+            from vgd_kernel.features.servers.extension.grouping import retire
+
+            await group.run()
+            async with self._lock:
+                await self._leave_seat(then=retire)
+
+        self._group = group
+        self._grouping = asyncio.get_running_loop().create_task(until_removed())
+
+    async def _leave_seat(self, then: Callable[[Member], None] | None = None) -> None:
+        group, self._group = self._group, None
+        assert group is not None
+        try:
+            await group.close()
+            if then is not None:
+                await asyncio.to_thread(then, group.member)
+        finally:
+            self._free_seat()
+
+    def _hold_seat(self) -> None:
+        self._seat_lock = lock(self._folder / "seat-lock.sqlite")
+        if self._seat_lock is None:
+            raise StateInUseError(
+                f"The state folder {self._folder} is in use by another process. Use that server, "
+                "or stop it."
+            )
+
+    def _free_seat(self) -> None:
+        if self._seat_lock is not None:
+            self._seat_lock.close()
+
+
+__all__ = ("SeatKeeper",)
