@@ -29,12 +29,11 @@ from vgd_kernel.system.tls_errors import isolate_tls_errors
 from vgd_server.file_intake import FileIntake
 from vgd_server.forwarding import Forwarder
 from vgd_server.headless_app import HeadlessApp
+from vgd_server.hooks import hooks
 from vgd_server.keeper import PlatformKeeper
 from vgd_server.moves import MoveFollower
 from vgd_server.people import HUB_SCOPE
 from vgd_server.routes import routes, server_routes, watches
-from vgd_server.saving import observe_saves
-from vgd_server.scheduler_adapter import take_over
 
 SETTING = "vgd_platform"
 """Key of the `PlatformKeeper` in the web application's settings."""
@@ -52,8 +51,9 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
     )
 
     def _link_jupyter_server_extension(self, serverapp: Any) -> None:
-        """Configure jupyter-scheduler, which is loaded when all extensions are linked."""
-        take_over(serverapp)
+        """Let features configure other extensions, which are loaded when all are linked."""
+        for link in hooks("link"):
+            link(serverapp)
         super()._link_jupyter_server_extension(serverapp)
 
     def initialize_settings(self) -> None:
@@ -72,7 +72,8 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         self.settings["vgd_forwarder"] = Forwarder()
         hub_token = environment.get("JUPYTERHUB_API_TOKEN", "")
         self.settings["vgd_moves"] = MoveFollower(self.serverapp, hub_token)
-        observe_saves(self.serverapp.contents_manager)
+        for load in hooks("load"):
+            load(self)
         self.settings["vgd_intake"] = FileIntake(self.serverapp, hub_token)
         self.settings["vgd_audit"] = cache(lambda: AuditLog(state_folder(settings(), self._root)))
         if jupyter_server.version_info < (2, 15):  # it has no start hook

@@ -12,7 +12,6 @@ from typing import Any
 from urllib.parse import quote
 
 from vgd_kernel.app import Platform
-from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.services.finding import ServerPlace, note_holder, place_of_holder
 from vgd_kernel.services.store import StateInUseError
@@ -152,11 +151,8 @@ class PlatformKeeper:
     def _make(self, **parts: Any) -> Platform:
         place = self._place
         environment = {"VGD_SERVER_URL": place.url, "VGD_SERVER_TOKEN": place.token}
-        settings = self._settings()
-        if not settings[ScheduleSettings].public_url and not settings[ScheduleSettings].space_name:
-            settings = settings.with_values({"schedule": {"public_url": place.url}})
         return Platform(
-            settings,
+            self._settings(),
             self._root,
             notebook_environment={name: text for name, text in environment.items() if text},
             **parts,

@@ -54,7 +54,7 @@ LOWEST = {
     """,
     "gateway hub": "integration/test_gateway.py",
     "rtc scheduler": """
-        server/test_scheduler_adapter.py
+        features/jobs/routes/test_scheduler_adapter.py
         e2e/test_together.py::test_a_file_that_changes_under_live_co_editing_is_followed
     """,
 }

@@ -34,11 +34,11 @@ FOR_FEATURES = tuple(
         "auditing",
         "base",
         "forwarding",
+        "hooks",
         "keeper",
         "people",
         "pod",
         "routes",
-        "saving",
         "watching",
     )
 )

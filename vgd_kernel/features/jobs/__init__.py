@@ -11,12 +11,14 @@ out.
 - Triggers: `timetable` and `due_times` (the clock), `files`, `topics`, `backfill`.
 - `decisions`: pure rules for overlapping runs, missed due times and **retries** (``next_try_s``).
 - `approvals` and `job_code`: which revision runs where editors may not schedule.
+  `extension` tells them who saves a file.
 - `line`: the queue of runs. `execution`: starts them, records their end, and queues a retry.
 - `running`: one run, by papermill or the engine, on this machine or on a Dask worker.
 - `kernel_launcher`: confines the kernel of a notebook that a sandboxed flow runs.
 - Notifications: `telling` decides who gets one, `notifier` and `courier` deliver it.
 - `histories`: the folders in which runs keep what each node did, and their retention.
 - `run_report`: the report of a run. `job_secrets`: keeps secrets out of stored jobs.
+- `scheduler_adapter`: runs the jobs of jupyter-scheduler's form.
 - `exporting`: a workflow as code for Apache Airflow or Argo Workflows.
 - `nodes`: *notebook*, *job*, *send email* and *notify*. The last two share `mail` and
   `apprise_urls` with notifications, and reach the platform's mail server through `mailer`.
@@ -32,6 +34,7 @@ FEATURE = Feature(
         "client",
         "courier",
         "execution",
+        "extension",
         "histories",
         "mail",
         "model",

@@ -28,6 +28,10 @@ CLUSTER_START_S = 30.0
 
 def setup(platform: Platform) -> Hooks:
     """Provide `Schedule` and its `Runner`."""
+    own = platform.settings[ScheduleSettings]
+    url = platform.notebook_environment.get("VGD_SERVER_URL")
+    if url and not own.public_url and not own.space_name:  # for the links in notifications
+        platform.settings = platform.settings.with_values({"schedule": {"public_url": url}})
     settings, store, deployments = platform.settings, platform.store, platform[Deployments]
     own = settings[ScheduleSettings]
     client = settings.cluster.client_identity or identity_folder(settings)

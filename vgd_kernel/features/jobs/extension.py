@@ -1,4 +1,4 @@
-"""Tells the approvals of jobs who saves a file through the server's contents manager."""
+"""Jobs in a Jupyter server: tells approvals who saves a file, and adapts jupyter-scheduler."""
 
 from __future__ import annotations
 
@@ -10,13 +10,15 @@ from typing import Any
 
 from jupyter_server import CallContext
 from tornado import web
-
-from vgd_kernel.features.jobs.approvals import ApprovalConflictError
-from vgd_kernel.features.jobs.service import Schedule
-from vgd_kernel.model.errors import PlatformError
 from vgd_server.access import has_permission
 from vgd_server.forwarding import ElsewhereError
+from vgd_server.hooks import ExtensionHooks
 from vgd_server.people import person_of
+
+from vgd_kernel.features.jobs.approvals import ApprovalConflictError
+from vgd_kernel.features.jobs.scheduler_adapter import take_over
+from vgd_kernel.features.jobs.service import Schedule
+from vgd_kernel.model.errors import PlatformError
 
 
 @contextlib.asynccontextmanager
@@ -57,4 +59,8 @@ def observe_saves(manager: Any) -> None:
         manager.save = observed
 
 
-__all__ = ("observe_saves", "saving")
+HOOKS = ExtensionHooks(
+    link=take_over, load=lambda app: observe_saves(app.serverapp.contents_manager)
+)
+
+__all__ = ("HOOKS", "observe_saves", "saving")

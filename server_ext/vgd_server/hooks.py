@@ -1,0 +1,37 @@
+"""How a feature takes part in the Jupyter server, other than by routes."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from functools import cache
+from typing import Any, NamedTuple
+
+from vgd_kernel.feature import parts
+
+
+class ExtensionHooks(NamedTuple):
+    """``HOOKS`` in a feature's ``extension`` part; every hook is optional.
+
+    Attributes:
+        link: Gets the ``ServerApp`` before any extension is loaded.
+        load: Gets the `vgd_server.app.VGDServerApp`, whose ``settings`` the handlers share.
+        around_change: Gets the handler of a request that does more than read, and a function that
+            runs its asynchronous method. It must await that function.
+        after_change: Gets the handler and the permission of such a request once this server has
+            answered or refused it.
+    """
+
+    link: Callable[[Any], None] | None = None
+    load: Callable[[Any], None] | None = None
+    around_change: Callable[[Any, Callable[[], Awaitable[Any]]], Awaitable[Any]] | None = None
+    after_change: Callable[[Any, str], None] | None = None
+
+
+@cache
+def hooks(name: str) -> list[Callable[..., Any]]:
+    """Return one of the `ExtensionHooks` of all features, in the order of ``requires``."""
+    declared = (part.HOOKS for part in parts("extension") if hasattr(part, "HOOKS"))
+    return [hook for each in declared if (hook := getattr(each, name))]
+
+
+__all__ = ("ExtensionHooks", "hooks")
