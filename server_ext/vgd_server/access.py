@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import time
 from collections.abc import Callable
-from functools import wraps
+from functools import partial, wraps
 from typing import Any, TypeVar, cast
 
 from jupyter_server.auth.decorator import authorized, ws_authenticated
@@ -20,8 +20,8 @@ from vgd_server.forwarding import (
     enter_named_space,
     who_asks,
 )
+from vgd_server.hooks import hooks
 from vgd_server.people import person_of
-from vgd_server.watching import watched
 
 MethodT = TypeVar("MethodT", bound=Callable[..., Any])
 
@@ -69,8 +69,8 @@ async def _is_authorized(handler: Any, permission: str) -> bool:
 def _guarded(permission: str, share: str, authenticated: Any) -> Callable[[MethodT], MethodT]:
     assert permission in PERMISSIONS, f"{permission!r} is not a permission of model/rights.py"
 
-    def decorate(unwatched: MethodT) -> MethodT:
-        method = watched(unwatched, permission)
+    def decorate(method: MethodT) -> MethodT:
+        is_change = PERMISSIONS[permission].action != "read" and inspect.iscoroutinefunction(method)
 
         @wraps(method)
         async def checked(self: Any, *args: Any, **kwargs: Any) -> Any:
@@ -82,7 +82,10 @@ def _guarded(permission: str, share: str, authenticated: Any) -> Callable[[Metho
                 try:
                     if authenticated is web.authenticated:  # a WebSocket does so itself
                         enter_named_space(self)
-                    answer = method(self, *args, **kwargs)
+                    call = partial(method, self, *args, **kwargs)
+                    for around in hooks("around_change") if is_change else ():
+                        call = partial(around, self, call)
+                    answer = call()
                     return await answer if inspect.isawaitable(answer) else answer
                 except ElsewhereError as elsewhere:
                     place = elsewhere.place

@@ -15,14 +15,12 @@ from jupyter_server.utils import url_path_join
 from traitlets import Unicode
 
 from vgd_kernel.feature import extended
-from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.telemetry.logs import json_handler, log_deployments
 from vgd_kernel.settings import (
     Settings,
     drop_secret_variables,
     read_settings,
-    state_folder,
     whole_environment,
 )
 from vgd_kernel.system.tls_errors import isolate_tls_errors
@@ -33,7 +31,7 @@ from vgd_server.hooks import hooks
 from vgd_server.keeper import PlatformKeeper
 from vgd_server.moves import MoveFollower
 from vgd_server.people import HUB_SCOPE
-from vgd_server.routes import routes, server_routes, watches
+from vgd_server.routes import routes, server_routes
 
 SETTING = "vgd_platform"
 """Key of the `PlatformKeeper` in the web application's settings."""
@@ -68,14 +66,12 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         self.settings["vgd_settings"] = settings
         keeper = extended(PlatformKeeper, "extension")
         self.settings[SETTING] = keeper(self.serverapp, environment, settings)
-        self.settings["vgd_watches"] = watches()
         self.settings["vgd_forwarder"] = Forwarder()
         hub_token = environment.get("JUPYTERHUB_API_TOKEN", "")
         self.settings["vgd_moves"] = MoveFollower(self.serverapp, hub_token)
         for load in hooks("load"):
             load(self)
         self.settings["vgd_intake"] = FileIntake(self.serverapp, hub_token)
-        self.settings["vgd_audit"] = cache(lambda: AuditLog(state_folder(settings(), self._root)))
         if jupyter_server.version_info < (2, 15):  # it has no start hook
             app = self.serverapp
             start = partial(self._start_jupyter_server_extension, app)
@@ -96,11 +92,12 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
             logger.handlers = [*self.serverapp.log.handlers]
 
     @property
-    def _root(self) -> Path:
+    def root(self) -> Path:
+        """The folder that the server serves, resolved."""
         return Path(self.serverapp.root_dir).expanduser().resolve()
 
     def _read(self, environment: dict[str, str]) -> Settings:
-        settings = read_settings(self._root, environment)
+        settings = read_settings(self.root, environment)
         if HUB_SCOPE in environment.get("JUPYTERHUB_OAUTH_CLIENT_ALLOWED_SCOPES", ""):
             # this hub says who has which role, and so who has none
             return settings.with_values({"rights": {"default_roles": ()}})

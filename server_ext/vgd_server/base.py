@@ -27,8 +27,8 @@ from vgd_kernel.model.errors import (
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.model.times import parse_duration
 from vgd_kernel.model.well_formed import well_formed
-from vgd_server.auditing import note
 from vgd_server.forwarding import ROOT_HEADER
+from vgd_server.hooks import hooks
 from vgd_server.people import has_token, person_of
 
 MAX_WAIT_S = 30.0
@@ -184,10 +184,11 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
         self.finish(json.dumps(reply))
 
     def on_finish(self) -> None:
-        """Note who changed what in the audit log, or tried to."""
+        """Tell features of a request that changed something, or tried to."""
         super().on_finish()
         if (permission := self._changing_permission) and not self.is_forwarded:
-            note(self, permission, f"{self.request.method} {self.request.path}", self.get_status())
+            for after_change in hooks("after_change"):
+                after_change(self, permission)
 
     def log_exception(self, kind: Any, error: Any, trace: Any) -> None:
         """Log stack traces of bugs only; VGD's errors are answers."""

@@ -21,7 +21,6 @@ from yarl import URL
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.inspection import read_only_questions
-from vgd_server.auditing import CHANGE
 from vgd_server.people import HEADER, person_of
 
 if TYPE_CHECKING:
@@ -37,6 +36,9 @@ PASSED = ("Content-Type", "Content-Disposition", "Location")
 
 IN_SPACE = "in_space"
 """Name in a query by which a user's server in a hub is asked for another space than their own."""
+
+CHANGE = "X-VGD-Change"
+"""Header in which a space tells the hub's audit log what a request has changed, as JSON."""
 
 ROOT_HEADER = "X-VGD-Root"
 """By this header a follower tells the leader where its own folder is; percent-encoded."""
@@ -341,6 +343,17 @@ def _silent(place: ServerPlace, error: BaseException) -> PeerError:
 
 
 __all__ = (
-    "API", "ELECTION_POLL_S", "ELECTION_WAIT_S", "ROOT_HEADER", "ElsewhereError", "Forwarder",
-    "changing_action", "enter_named_space", "relay", "send_on", "target", "who_asks",
+    "API",
+    "CHANGE",
+    "ELECTION_POLL_S",
+    "ELECTION_WAIT_S",
+    "ROOT_HEADER",
+    "ElsewhereError",
+    "Forwarder",
+    "changing_action",
+    "enter_named_space",
+    "relay",
+    "send_on",
+    "target",
+    "who_asks",
 )  # fmt: skip

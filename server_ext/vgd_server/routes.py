@@ -1,8 +1,7 @@
 """Collects the routes of the core (`vgd_server.handlers`) and of every feature (``routes``).
 
 A module lists its path templates below ``/vgd/api`` in ``ROUTES``, each with its handler. Patterns
-for Tornado that are no part of the REST API go in ``SERVER_ROUTES``. ``WATCHES`` says how the
-audit log describes changes; see `vgd_server.watching.Watch`.
+for Tornado that are no part of the REST API go in ``SERVER_ROUTES``.
 """
 
 from __future__ import annotations
@@ -24,7 +23,8 @@ def _modules() -> Iterator[ModuleType]:
             yield importlib.import_module(module.name)
 
 
-def _declared(name: str) -> list[tuple[str, type]]:
+def declared(name: str) -> list[tuple[str, type]]:
+    """Return the rows of a table, such as ``ROUTES``, from all modules of routes."""
     rows = [(row, module.__name__) for module in _modules() for row in getattr(module, name, ())]
     # paths that differ only in the names of their parameters match the same requests
     unique(f"{name} entry", ((re.sub(r"{\w+}", "{}", row[0]), module) for row, module in rows))
@@ -33,17 +33,12 @@ def _declared(name: str) -> list[tuple[str, type]]:
 
 def server_routes() -> list[tuple[str, type]]:
     """Return the patterns below the server's base URL, whose handlers check access themselves."""
-    return _declared("SERVER_ROUTES")
-
-
-def watches() -> dict[str, type]:
-    """Return the class that describes changes for each kind of thing that routes change."""
-    return dict(_declared("WATCHES"))
+    return declared("SERVER_ROUTES")
 
 
 def templates() -> list[tuple[str, type]]:
     """Return each path template, as in ``openapi.yaml``, with its handler."""
-    found = _declared("ROUTES")
+    found = declared("ROUTES")
     # a fixed path comes before one with a parameter in its place
     return sorted(found, key=lambda route: [(part.startswith("{"), part) for part in _parts(route)])
 
@@ -61,4 +56,4 @@ def _pattern(template: str) -> str:
     return re.sub(r"{(\w+)}", lambda m: "(.+)" if m[1] == "path" else "([^/]+)", template)
 
 
-__all__ = ("routes", "server_routes", "templates", "watches")
+__all__ = ("declared", "routes", "server_routes", "templates")

@@ -29,18 +29,7 @@ ASSEMBLED = ("vgd_kernel.app", "vgd_kernel.cli", "vgd_kernel.notebook")
 
 FOR_FEATURES = tuple(
     f"vgd_server.{name}"
-    for name in (
-        "access",
-        "auditing",
-        "base",
-        "forwarding",
-        "hooks",
-        "keeper",
-        "people",
-        "pod",
-        "routes",
-        "watching",
-    )
+    for name in ("access", "base", "forwarding", "hooks", "keeper", "people", "pod", "routes")
 )
 """What the server extension offers to features."""
 

@@ -10,16 +10,14 @@ from jupyter_server.utils import ensure_async
 from tornado import web
 
 from vgd_kernel.app import check_flow
-from vgd_kernel.features.audit.differences import NODES, Facts
 from vgd_kernel.model.confinement_rules import refused_nodes
-from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
 from vgd_server.access import allowed
 from vgd_server.base import Body, BodyError, VGDHandler
 from vgd_server.flow_files import flows_of, flows_on_disk
 from vgd_server.handlers.palette import folder_types
-from vgd_server.watching import StoredWatch, node_facts
 
 
 class RevisionConflictError(FlowError):
@@ -145,30 +143,6 @@ def _describe(path: str, document: FlowDocument) -> dict[str, Any]:
     return {"path": path, "flow": document.canonical(), "revision": document.revision()}
 
 
-class FlowWatch(StoredWatch):
-    """Describes changes of flow files for the audit log."""
-
-    async def read(self, key: str) -> Facts | None:
-        """Return the nodes of a flow file."""
-        try:
-            file = await ensure_async(
-                self.handler.contents_manager.get(key, type="file", format="text")
-            )
-            document = await asyncio.to_thread(FlowDocument.from_json, file["content"])
-        except (web.HTTPError, VgdError):
-            return None
-        return {NODES: await asyncio.to_thread(node_facts, document.entries())}
-
-    async def after(self) -> Facts | None:
-        """Read the file again; of a revision or a new name, the request's body tells."""
-        if self.subject.key:
-            return await super().after()
-        body = self.body
-        self.key = str(body.get("path", ""))
-        return {field: body.get(field) for field in ("message", "to")}
-
-
-WATCHES = [("flow", FlowWatch)]
 ROUTES = [
     ("/flows", FlowsHandler),
     ("/flows/check", FlowCheckHandler),

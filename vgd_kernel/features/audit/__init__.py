@@ -1,6 +1,6 @@
 """The audit log: who changed what, when, from where, and with which result.
 
-The server reads a resource before and after a request changes it (`vgd_server.watching`), and the
+The server reads a resource before and after a request changes it (`extension`), and the
 entry records the difference, without secrets. Each entry holds the hash of the previous one, so a
 changed or missing entry is detected.
 
@@ -10,4 +10,4 @@ changed or missing entry is detected.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(exports=("differences", "log", "routes"))
+FEATURE = Feature(exports=("differences", "extension", "log", "routes"))

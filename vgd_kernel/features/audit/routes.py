@@ -1,15 +1,21 @@
-"""The audit log."""
+"""The audit log, and how it describes changes of flow files."""
 
 from __future__ import annotations
 
+import asyncio
 import time
 
+from jupyter_server.utils import ensure_async
 from tornado import web
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 
 from vgd_kernel.features.audit.changes import FILTERS, Question
+from vgd_kernel.features.audit.differences import NODES, Facts
+from vgd_kernel.features.audit.extension import StoredWatch, node_facts
 from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.flow import FlowDocument
 
 MOST = 10_000
 """Entries of one answer."""
@@ -55,4 +61,28 @@ class ChangesHandler(_Reading):
         self.answer(await (await self.audit_log()).changes(question_of(self)))
 
 
+class FlowWatch(StoredWatch):
+    """Describes changes of flow files for the audit log."""
+
+    async def read(self, key: str) -> Facts | None:
+        """Return the nodes of a flow file."""
+        try:
+            file = await ensure_async(
+                self.handler.contents_manager.get(key, type="file", format="text")
+            )
+            document = await asyncio.to_thread(FlowDocument.from_json, file["content"])
+        except (web.HTTPError, VgdError):
+            return None
+        return {NODES: await asyncio.to_thread(node_facts, document.entries())}
+
+    async def after(self) -> Facts | None:
+        """Read the file again; of a revision or a new name, the request's body tells."""
+        if self.subject.key:
+            return await super().after()
+        body = self.body
+        self.key = str(body.get("path", ""))
+        return {field: body.get(field) for field in ("message", "to")}
+
+
+WATCHES = [("flow", FlowWatch)]
 ROUTES = [("/audit", AuditHandler), ("/audit/changes", ChangesHandler)]

@@ -7,10 +7,10 @@ from functools import partial
 from typing import Any
 
 from vgd_server.access import allowed
-from vgd_server.auditing import note
 from vgd_server.base import Body, VGDHandler
 from vgd_server.people import Person, person_of
 
+from vgd_kernel.features.audit.extension import note
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.community.installed import palette_manager
 from vgd_kernel.features.community.palette.errors import PackageError

@@ -13,4 +13,4 @@ come from heartbeats and from the snapshots of the metrics collector.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments", "monitoring"), exports=("service",))
+FEATURE = Feature(requires=("audit", "deployments", "monitoring"), exports=("service",))

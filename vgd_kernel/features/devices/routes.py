@@ -7,8 +7,8 @@ from typing import Any
 from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
-from vgd_server.watching import StoredWatch
 
+from vgd_kernel.features.audit.extension import StoredWatch
 from vgd_kernel.features.deployments.errors import UnknownWorkerError
 from vgd_kernel.features.devices.service import Devices
 from vgd_kernel.services.discretion import RECENT_WRITES

@@ -21,4 +21,4 @@ knowledge of what has helped. Remedies can open the circuit breaker that all out
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments", "monitoring"))
+FEATURE = Feature(requires=("audit", "deployments", "monitoring"))

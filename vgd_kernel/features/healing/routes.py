@@ -8,8 +8,8 @@ from pydantic import Field
 from tornado import web
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import Body, VGDHandler
-from vgd_server.watching import Watch
 
+from vgd_kernel.features.audit.extension import Watch
 from vgd_kernel.features.healing.guards import Mode
 from vgd_kernel.features.healing.incidents import Remedy
 from vgd_kernel.features.healing.service import Healing

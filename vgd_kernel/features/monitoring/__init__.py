@@ -16,6 +16,6 @@ the plain ports and pay nothing (`engine.tracer`).
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("deployments", "edge", "jobs", "tables"),
+    requires=("audit", "deployments", "edge", "jobs", "tables"),
     exports=("alerts", "collector", "series.store"),
 )

@@ -14,4 +14,4 @@ A rollback restores no data: the previous release must be able to open what a wo
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments", "devices", "environments"))
+FEATURE = Feature(requires=("audit", "deployments", "devices", "environments"))

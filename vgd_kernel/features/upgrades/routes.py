@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
-from vgd_server.watching import note_change
 
+from vgd_kernel.features.audit.extension import note_change
 from vgd_kernel.features.upgrades.service import UpgradeRequest, Upgrades
 
 MOST_AUDITED = 40

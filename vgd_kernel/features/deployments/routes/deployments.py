@@ -9,11 +9,11 @@ from tornado import web
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import Body, VGDHandler
 from vgd_server.people import person_of
-from vgd_server.watching import StoredWatch, node_facts
 
 from vgd_kernel.app import Platform, check_flow
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.audit.differences import NODES, Facts, Hidden
+from vgd_kernel.features.audit.extension import StoredWatch, node_facts
 from vgd_kernel.features.deployments.device_values import Changes
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.service import Deployments

@@ -10,7 +10,6 @@ from jupyter_server.base.handlers import JupyterHandler
 from jupyter_server.base.websocket import WebSocketMixin
 from tornado import web, websocket
 from vgd_server.access import allowed_socket, has_permission
-from vgd_server.auditing import note
 from vgd_server.base import BodyError, describe_error, wants_marked_numbers
 from vgd_server.forwarding import (
     ElsewhereError,
@@ -23,6 +22,7 @@ from vgd_server.forwarding import (
 from vgd_server.people import may_change
 
 from vgd_kernel.app import Platform
+from vgd_kernel.features.audit.extension import note
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.preview import with_null_cells

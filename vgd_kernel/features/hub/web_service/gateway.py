@@ -16,8 +16,8 @@ from tornado import web, websocket
 from vgd_server.forwarding import API, Forwarder, changing_action, relay, send_on, target
 from vgd_server.people import HEADER, Person, looking
 from vgd_server.routes import templates
-from vgd_server.watching import change_in
 
+from vgd_kernel.features.audit.extension import change_in
 from vgd_kernel.features.hub import guests
 from vgd_kernel.features.hub.sharing import Grants
 from vgd_kernel.features.hub.web_service.asking import FromHub, User

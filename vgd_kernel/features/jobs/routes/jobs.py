@@ -9,9 +9,9 @@ from typing import Any
 from pydantic import ConfigDict
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
-from vgd_server.watching import MOST_NAME, StoredWatch
 
 from vgd_kernel.features.audit.differences import Facts
+from vgd_kernel.features.audit.extension import MOST_NAME, StoredWatch
 from vgd_kernel.features.jobs.model import JobPlan, trigger_text
 from vgd_kernel.features.jobs.preview import defaults
 from vgd_kernel.features.jobs.sandboxes import JobSandboxes

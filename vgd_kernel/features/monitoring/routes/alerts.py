@@ -7,8 +7,8 @@ from typing import Annotated
 from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
-from vgd_server.watching import Watch
 
+from vgd_kernel.features.audit.extension import Watch
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.model.times import Seconds
 

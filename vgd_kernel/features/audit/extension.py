@@ -1,4 +1,4 @@
-"""What a request makes of the thing that it changes, for the audit log.
+"""Audit log entries for requests, with what each makes of the thing that it changes.
 
 The thing is read before the handler's method runs and after it, and the answer waits for that. So
 a space can tell the hub's service in a header of the answer; the service's log is the one that
@@ -9,56 +9,87 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import inspect
 import json
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable
-from functools import wraps
+from functools import cache
 from typing import Any
+
+from vgd_server.forwarding import CHANGE, ElsewhereError
+from vgd_server.hooks import ExtensionHooks
+from vgd_server.people import person_of
+from vgd_server.routes import declared
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.features.audit.differences import Facts, Hidden, difference
+from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.audit.subjects import Subject, subject_of
-from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.model.secretless import without_secrets
-from vgd_server.auditing import CHANGE
-from vgd_server.forwarding import ElsewhereError
-from vgd_server.people import person_of
+from vgd_kernel.settings import state_folder
 
 MOST_NAME = 200
 
 _UNCHANGING = frozenset({"asked", "called", "previewed", "sent a message"})
 """Actions that change no field, and may come many times a second."""
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("vgd_kernel.features.audit.extension")  # logging configurations name it
 
 
-def watched(method: Callable[..., Any], permission: str) -> Callable[..., Any]:
-    """Return a handler's method that leaves in the handler's ``change`` what it has changed."""
-    if PERMISSIONS[permission].action == "read" or not inspect.iscoroutinefunction(method):
-        return method
+def _load(app: Any) -> None:
+    settings = app.settings["vgd_settings"]
+    app.settings["vgd_audit"] = cache(lambda: AuditLog(state_folder(settings(), app.root)))
+    app.settings["vgd_watches"] = dict(declared("WATCHES"))
 
-    @wraps(method)
-    async def watching(handler: Any, *arguments: Any, **named: Any) -> Any:
-        subject = subject_of(f"{handler.request.method} {handler.request.path}")
-        kind = handler.settings["vgd_watches"].get(subject.kind)
-        if kind is None or subject.action in _UNCHANGING:
-            return await method(handler, *arguments, **named)
-        watch = kind(handler, subject)
-        await watch.guarded(watch.begin())
-        answers: list[Any] = []
-        handler.finish = lambda chunk=None: answers.append(chunk)
-        try:
-            await method(handler, *arguments, **named)
-        finally:
-            del handler.finish
-        await watch.guarded(watch.end(answers[0] if answers else None))
-        return await handler.finish(*answers[:1])
 
-    return watching
+async def _watch(handler: Any, method: Callable[[], Awaitable[Any]]) -> Any:
+    """Run a handler's method, and leave in the handler's ``change`` what it has changed."""
+    subject = subject_of(f"{handler.request.method} {handler.request.path}")
+    kind = handler.settings["vgd_watches"].get(subject.kind)
+    if kind is None or subject.action in _UNCHANGING:
+        return await method()
+    watch = kind(handler, subject)
+    await watch.guarded(watch.begin())
+    answers: list[Any] = []
+    handler.finish = lambda chunk=None: answers.append(chunk)
+    try:
+        await method()
+    finally:
+        del handler.finish
+    await watch.guarded(watch.end(answers[0] if answers else None))
+    return await handler.finish(*answers[:1])
+
+
+def _note_request(handler: Any, permission: str) -> None:
+    what = f"{handler.request.method} {handler.request.path}"
+    note(handler, permission, what, handler.get_status())
+
+
+def note(handler: Any, permission: str, what: str, status: int) -> None:
+    """Write who asked for a change and what came of it.
+
+    Args:
+        handler: The request (``jupyter_server.base.handlers.JupyterHandler``).
+        permission: That it needs.
+        what: Method and path.
+        status: HTTP status of the answer.
+    """
+    try:
+        person = person_of(handler) if handler.current_user else None
+        log = handler.settings["vgd_audit"]()
+    except PlatformError:
+        return  # without settings nothing is changed, and the answer has said so
+    log.note(
+        what,
+        status,
+        who=person.username if person else "",
+        address=person.address if person else str(handler.request.remote_ip),
+        space=person.space if person else "",
+        permission=permission,
+        change=getattr(handler, "change", None),
+    )
 
 
 def note_change(handler: Any, change: dict[str, Any]) -> None:
@@ -166,4 +197,6 @@ def node_facts(entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
     ]
 
 
-__all__ = ("MOST_NAME", "StoredWatch", "Watch", "change_in", "node_facts", "note_change", "watched")
+HOOKS = ExtensionHooks(load=_load, around_change=_watch, after_change=_note_request)
+
+__all__ = ("MOST_NAME", "StoredWatch", "Watch", "change_in", "node_facts", "note", "note_change")

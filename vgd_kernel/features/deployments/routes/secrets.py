@@ -1,0 +1,38 @@
+"""Changes of secrets in the audit log, under the names that deployments give their nodes."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any
+
+from vgd_kernel.features.audit.differences import Facts, Hidden
+from vgd_kernel.features.audit.extension import MOST_NAME, StoredWatch
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+
+
+class SecretWatch(StoredWatch):
+    """Describes changes of secrets for the audit log, without their values."""
+
+    async def read(self, key: str) -> Facts | None:
+        """Return the secrets of a node, hidden."""
+        stored = await asyncio.to_thread((await self.handler.platform()).secrets.export)
+        return {name: Hidden(value) for name, value in (stored or {}).get(key, {}).items()}
+
+    async def change(self, after: Facts | None) -> dict[str, Any]:
+        """Return the change under what a deployment calls the node, with the id."""
+        change = await super().change(after)
+        table = (await self.handler.platform()).store[DeploymentTable]
+        name = await asyncio.to_thread(_name_of_node, table, self.key)
+        return change | {"name": name[:MOST_NAME]}
+
+
+def _name_of_node(table: DeploymentTable, id: str) -> str:
+    for row in table.all():
+        revision = table.revision(row.name, row.revision)
+        for entry in revision.flow if revision else ():
+            if entry["id"] == id and entry.get("name"):
+                return f"{entry['name']} ({id})"
+    return id
+
+
+WATCHES = [("secret", SecretWatch)]
