@@ -15,9 +15,6 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 from tornado import web
 
 from vgd_kernel.app import Platform
-from vgd_kernel.features.deployments.errors import (
-    UnknownDeploymentError,
-)
 from vgd_kernel.model.errors import (
     FlowError,
     FlowInvalidError,
@@ -65,6 +62,9 @@ class BodyError(FlowError):
         """Return `problems`."""
         return self.problems
 
+
+# the class name is the response's `reason`, which is public
+_PathError = type("UnknownDeploymentError", (FlowError,), {"http_status": 404})
 
 BodyT = TypeVar("BodyT", bound=Body)
 
@@ -156,12 +156,10 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
         """Return a whole number that stands in the path.
 
         Raises:
-            UnknownDeploymentError: It is none, so nothing is there.
+            FlowError: It is none, so nothing is there.
         """
         if not text.isdecimal():
-            raise UnknownDeploymentError(
-                f"Invalid {name} {text!r} in the path. It must be an integer."
-            )
+            raise _PathError(f"Invalid {name} {text!r} in the path. It must be an integer.")
         return int(text)
 
     def answer(self, data: Any, status: int = 200) -> None:

@@ -9,19 +9,27 @@ DECLARED = {"low": Feature(exports=("model",)), "high": Feature(requires=("low",
 
 
 def check(*imports):
-    pairs = {tuple(f"vgd_kernel.{name}" for name in pair.split(" > ")) for pair in imports}
+    def module(name):
+        return name if name.startswith("vgd_server") else f"vgd_kernel.{name}"
+
+    pairs = {tuple(map(module, pair.split(" > "))) for pair in imports}
     return list(problems(pairs, pairs, DECLARED))
 
 
 def test_a_feature_imports_the_core_and_what_a_required_feature_exports():
     allowed = "features.high.a > features.low.model", "features.high.a > services.x"
     assert check(*allowed, "features.high.cli.command > app") == []
+    assert check("features.low.extension > vgd_server.hooks") == []
 
 
 @pytest.mark.parametrize(
     ("imports", "problem"),
     [
         (["services.x > features.low.model"], "the core imports no feature"),
+        (["vgd_server.app > features.low.model"], "the core imports no feature"),
+        (["features.low.server > vgd_server.base"], "what needs Tornado"),
+        (["features.low.cli > features.low.extension"], "what needs Tornado"),
+        (["features.low.routes > vgd_server.app"], "does not offer that"),
         (["features.low.a > features.high.a"], '"low" does not require "high"'),
         (["features.high.a > features.low.inner"], '"low" does not export "inner"'),
         (["features.high.a > app"], "only a feature's cli"),

@@ -54,6 +54,32 @@ def test_an_old_path_runs_as_a_program():
     assert old == run("vgd_kernel.features.nodered.cli.share_process") != (0, [])
 
 
+CONFIGURES = """
+from traitlets import import_item
+from vgd_server.hub import chores, folder_configuration
+from vgd_server.hub.configuration import configure
+from vgd_server.scheduler_adapter import take_over
+import_item("vgd_server.scheduler_adapter.environments.VGDEnvironments")
+import_item("vgd_server.scheduler_adapter.execution.VGDExecution")
+print(chores.logger.name)
+"""
+
+
+@pytest.mark.parametrize(
+    ("arguments", "code", "text"),
+    [
+        (("-c", CONFIGURES), 0, "vgd_server.hub.chores"),
+        (("-m", "vgd_server.hub"), 2, "not started by a JupyterHub"),
+        (("-m", "vgd_server.hub.chart_values", "--help"), 0, "--release"),
+    ],
+    ids=("configuration", "service", "chart"),
+)
+def test_old_paths_of_the_server_extension_work_in_a_fresh_interpreter(arguments, code, text):
+    done = subprocess.run((sys.executable, "-P", *arguments), capture_output=True, text=True)
+    assert done.returncode == code, done.stderr
+    assert text in done.stdout + done.stderr
+
+
 def test_all_names_of_an_old_package_can_be_imported_at_once():
     names = {}
     exec("from vgd_kernel.services.audit import *", names)

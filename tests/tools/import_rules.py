@@ -53,7 +53,7 @@ def broken_rule(importer, imported, declared):
         is_exported = is_within(path, *declared[other].exports)  # it replays Node-RED's cases
         return None if is_exported else f'"{other}" does not export "{path}"'
     if not own:
-        if other and is_within(importer, "vgd_kernel"):
+        if other:
             return "the core imports no feature"
     elif (is_within(imported, "vgd_server") or is_within(path, *WEB)) and not is_within(part, *WEB):
         return f"only a feature's {', '.join(WEB)} may import what needs Tornado"

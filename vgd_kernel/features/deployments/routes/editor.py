@@ -6,6 +6,8 @@ import json
 from typing import Any
 
 from tornado import web
+from vgd_server.access import allowed, has_permission, refusal
+from vgd_server.base import BodyError, VGDHandler
 
 from vgd_kernel.app import deployment_services, secret_store
 from vgd_kernel.engine.folder import RunFolder
@@ -16,8 +18,6 @@ from vgd_kernel.model.folders import FlowFolder
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.inspection import Questions, choice_questions, editor_questions
 from vgd_kernel.services.secrets import SecretStore
-from vgd_server.access import allowed, has_permission, refusal
-from vgd_server.base import BodyError, VGDHandler
 
 
 class EditorHandler(VGDHandler):
