@@ -13,7 +13,7 @@ endif
 STAMPS := .venv/stamps
 # set where trees are to stay clean: each of the many processes of the tests would compile everything
 unexport PYTHONDONTWRITEBYTECODE
-SOURCES := $(shell find labextension -name lib -prune -o -type f -print 2>/dev/null) server_ext/vgd_server/openapi.yaml
+SOURCES := $(shell find labextension -name lib -prune -o -type f -print 2>/dev/null) server_ext/vgd_server/openapi.yaml $(wildcard vgd_kernel/features/*/openapi.yaml)
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/\1\t\2/' | expand -t 13

@@ -47,10 +47,29 @@ for (const layer of ['canvas', 'lab']) {
   );
 }
 
+/** Merges the `openapi.yaml` of the core and of each feature, as `vgd_server.openapi` does. */
+function restDocument() {
+  const names = readdirSync(new URL('../../vgd_kernel/features', SOURCE)).sort();
+  const files = ['server_ext/vgd_server', ...names.map(name => `vgd_kernel/features/${name}`)]
+    .map(folder => new URL(`../../${folder}/openapi.yaml`, SOURCE))
+    .filter(file => existsSync(file));
+  const sections = {};
+  for (const file of files) {
+    const part = yaml.load(readFileSync(file, 'utf-8')) ?? {};
+    for (const [section, items = {}] of Object.entries({ paths: part.paths, ...part.components })) {
+      const merged = (sections[section] ??= {});
+      const duplicate = Object.keys(items).find(name => Object.hasOwn(merged, name));
+      if (duplicate) throw new Error(`${file} repeats "${duplicate}" of another openapi.yaml.`);
+      Object.assign(merged, items);
+    }
+  }
+  const { paths, ...components } = sections;
+  return { paths, components };
+}
+
 /** The schemas of `openapi.yaml` by their names, and `Responses`: JSON bodies by operation id. */
 async function restTypes() {
-  const text = readFileSync(new URL('../../server_ext/vgd_server/openapi.yaml', SOURCE), 'utf-8');
-  const { paths, components } = JSON.parse(JSON.stringify(yaml.load(text)), withJsonTypes);
+  const { paths, components } = JSON.parse(JSON.stringify(restDocument()), withJsonTypes);
   for (const [title, schema] of Object.entries(components.schemas)) schema.title = title;
   const properties = {};
   for (const { operationId, responses = {} } of Object.values(paths).flatMap(Object.values)) {

@@ -97,6 +97,13 @@ class GreetingHandler(VGDHandler):
 
 ROUTES = [("/greetings/{name}", GreetingHandler)]
 """,
+    "openapi.yaml": """
+paths:
+  /greetings/{name}:
+    parameters: [{name: name, in: path, required: true, schema: {type: string}}]
+    get: {summary: Greet somebody., operationId: greet, x-permission: "deployments:read",
+          responses: {"200": {description: The greeting.}}}
+""",
     "client.py": """
 from vgd_kernel.services.base_client import BaseClient
 
@@ -248,6 +255,20 @@ def test_a_mistake_in_a_feature_is_one_message(tmp_path, file, old, new, message
     )
     assert done.returncode == 2
     assert re.fullmatch(f"vgd: .*{message}.*\n", done.stderr)
+
+
+def test_the_openapi_document_describes_the_features_that_are_there_once(tmp_path):
+    environment = install(tmp_path, without=("healing",), added=GREETER)
+
+    def describe():
+        command = (sys.executable, "-P", "-m", "vgd_server.openapi")
+        return subprocess.run(command, env=environment, capture_output=True, text=True)
+
+    paths = json.loads(describe().stdout)["paths"]
+    assert paths.keys() & {"/me", "/greetings/{name}", "/healing"} == {"/me", "/greetings/{name}"}
+    for duplicate in ("paths: {/jobs: {}}", "components: {schemas: {Job: {}}}"):
+        (tmp_path / "site/vgd_kernel/features/greeter/openapi.yaml").write_text(duplicate)
+        assert re.search(r"both .*greeter.openapi.yaml and .*jobs.openapi.yaml", describe().stderr)
 
 
 def test_a_duplicate_route_names_both_files(monkeypatch):

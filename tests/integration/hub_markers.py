@@ -22,8 +22,6 @@ from typing import Any
 import httpx
 import psutil
 import pytest
-import vgd_server
-import yaml
 from drawing import Hand, Kernel
 from hub_driver import Person
 from leaks import Search, marker
@@ -31,6 +29,7 @@ from mail_server import PASSWORD
 from patience import PATIENCE_S
 from ports import closed_port
 from servers import Served
+from vgd_server import openapi
 from waiting import wait_until
 from websockets.sync.client import connect
 
@@ -310,7 +309,6 @@ class Day:
 
     def read_everything(self, person: Person) -> Iterator[tuple[str, bytes]]:
         """Yield the answer of every GET route of the API's description, for all that there is."""
-        spec = Path(vgd_server.__file__).with_name("openapi.yaml").read_text()
         values = {
             "name": [each["name"] for each in self.plant.deployments()],
             "revision": [1, 2], "number": [1], "path": self.paths, "id": [self.job, self.by_hand],
@@ -322,7 +320,7 @@ class Day:
         }
         answered = set()
         with self.http(person) as http:
-            for template, item in yaml.load(spec, yaml.CSafeLoader)["paths"].items():
+            for template, item in openapi.document()["paths"].items():
                 if "get" not in item:
                     continue
                 names = re.findall(r"{(\w+)}", template)

@@ -9,9 +9,8 @@ from pathlib import Path
 
 import httpx
 import pytest
-import vgd_server
-import yaml
 from hub_driver import Person
+from vgd_server import openapi
 from waiting import wait_until
 from websockets.sync.client import connect
 
@@ -33,9 +32,7 @@ def noted(folder: Path, **fields: object) -> bool:
 
 
 def may_do_what_the_role_says(person: Person, role: str, space: str) -> None:
-    spec = yaml.load(
-        Path(vgd_server.__file__).with_name("openapi.yaml").read_text(), yaml.CSafeLoader
-    )
+    spec = openapi.document()
     with person.space(space) as client:
         assert (client.me()["permissions"], client.me()["space"]) == (sorted(ROLES[role]), space)
         headers = {"Authorization": f"token {person.token}"}

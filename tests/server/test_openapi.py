@@ -2,13 +2,16 @@
 
 import json
 import re
+from importlib.resources import files
 
 import pytest
+import yaml
 from jupyter_server.auth import Authorizer
 from openapi_spec_validator import validate
 from tornado.httpclient import HTTPClientError
 from vgd_server.routes import routes, templates
 
+from vgd_kernel.feature import PACKAGE, features
 from vgd_kernel.model.rights import PERMISSIONS
 
 METHODS = ("get", "put", "post", "patch", "delete")
@@ -56,6 +59,21 @@ def test_every_described_route_is_registered_and_every_registered_one_described(
         if method in vars(handler)
     }
     assert registered == {(template, method) for template, method, _ in operations(spec)}
+
+
+def test_a_feature_describes_its_own_routes_with_the_components_of_what_it_requires():
+    homes = {path: handler.__module__ for path, handler in templates()}
+    known = {}
+    packages = {"": "vgd_server"} | {name: f"{PACKAGE}.{name}" for name in features()}
+    for name, package in packages.items():
+        file = files(package) / "openapi.yaml"
+        text = file.read_text("utf-8") if file.is_file() else "{}"
+        part = yaml.load(text, yaml.CSafeLoader)
+        own = {(kind, key) for kind, keys in part.get("components", {}).items() for key in keys}
+        required = ("", *features()[name].requires) if name else ()
+        known[name] = own.union(*(known[each] for each in required))
+        assert set(re.findall(r"#/components/(\w+)/(\w+)", text)) <= known[name], file
+        assert all(homes[path].startswith(f"{package}.") for path in part.get("paths", ())), file
 
 
 def test_a_fixed_path_wins_over_a_parameter():

@@ -19,7 +19,6 @@ import sys
 import tempfile
 from pathlib import Path
 
-import yaml
 from public_commands import command_results
 
 PINNED = Path(__file__).parents[1] / "arch/public_api.json"
@@ -214,10 +213,9 @@ def _resolve(item, document):
 
 
 def _routes():
-    import vgd_server
+    from vgd_server import openapi
 
-    text = Path(vgd_server.__file__).with_name("openapi.yaml").read_text("utf-8")
-    document = yaml.load(text, yaml.CSafeLoader)
+    document = openapi.document()
     for name, schema in document["components"]["schemas"].items():
         yield f"schema {name}", _shape(schema, document, is_input=False)
     for path, item in document["paths"].items():

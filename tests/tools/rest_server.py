@@ -2,24 +2,22 @@
 
 import asyncio
 import json
-from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 import referencing
-import vgd_server
-import yaml
 from jsonschema import Draft202012Validator
 from jupyter_server.auth import IdentityProvider, User
 from ports import closed_port
 from pytest_jupyter.jupyter_server import *  # noqa: F403 - fixtures and hooks
 from servers import start_platform
 from tornado.httpclient import HTTPClientError
+from vgd_server import openapi
 
 from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
 from vgd_kernel.model import installed
 
-SPEC = yaml.load(Path(vgd_server.__file__).with_name("openapi.yaml").read_text(), yaml.CSafeLoader)
+SPEC = openapi.document()
 SPEC_URI = "urn:vgd:openapi"
 REGISTRY = referencing.Registry().with_resource(
     SPEC_URI,

@@ -3,21 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from pathlib import Path
 from typing import Any
 
-import vgd_server
-import yaml
 from docs.tables import code, heading, table
+from vgd_server import openapi
 
 METHODS = ("get", "put", "post", "patch", "delete")
-
-
-def description() -> dict[str, Any]:
-    """Return the OpenAPI description."""
-    text = Path(vgd_server.__file__).with_name("openapi.yaml").read_text("utf-8")
-    found: dict[str, Any] = yaml.load(text, yaml.CSafeLoader)
-    return found
 
 
 def operations(spec: Mapping[str, Any]) -> Iterator[tuple[str, str, Mapping[str, Any]]]:
@@ -31,7 +22,7 @@ def operations(spec: Mapping[str, Any]) -> Iterator[tuple[str, str, Mapping[str,
 
 def pages() -> Iterator[tuple[str, str]]:
     """Yield the file name and the text."""
-    spec = description()
+    spec = openapi.document()
     parts = [
         "# REST API",
         " ".join(spec["info"]["description"].split()),

@@ -1,4 +1,4 @@
-"""Deployments and workers as JSON objects, as the server's ``openapi.yaml`` describes them."""
+"""Deployments and workers as JSON objects, as ``openapi.yaml`` describes them."""
 
 from __future__ import annotations
 

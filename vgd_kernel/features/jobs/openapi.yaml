@@ -1,0 +1,729 @@
+paths:
+  /jobs:
+    get:
+      summary: List jobs, oldest first.
+      operationId: listJobs
+      x-permission: jobs:read
+      responses:
+        "200":
+          description: The jobs.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [jobs]
+                additionalProperties: false
+                properties:
+                  jobs: {type: array, items: {$ref: "#/components/schemas/Job"}}
+        "403": {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Create a job. Without a trigger, it runs only on demand.
+      operationId: createJob
+      x-permission: jobs:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              allOf:
+                - {$ref: "#/components/schemas/JobFields"}
+                - {required: [target]}
+      responses:
+        "201": {$ref: "#/components/responses/Job"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /jobs/check:
+    post:
+      summary: Validate a draft job and preview its schedule, without saving it.
+      operationId: checkJob
+      x-permission: jobs:read
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, description: "The job's fields, which may be invalid."}}}
+      responses:
+        "200":
+          description: The validation results for a form.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [problems, when, next, defaults]
+                additionalProperties: false
+                properties:
+                  problems:
+                    type: array
+                    items: {type: object, required: [field, text], properties: {field: {type: string}, text: {type: string}}}
+                  warnings: {type: array, items: {type: string}, description: Likely mistakes that are still accepted.}
+                  when: {type: string, description: A human-readable schedule.}
+                  next: {type: array, items: {type: number}, description: "The next run times, in seconds since the epoch."}
+                  defaults: {$ref: "#/components/schemas/JobFields"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /jobs/form:
+    get:
+      summary: Get the parameters that a notebook or flow accepts.
+      operationId: getJobForm
+      x-permission: jobs:read
+      parameters:
+        - {name: target, in: query, required: true, schema: {type: string}, description: "The notebook or flow, relative to the server's root folder."}
+      responses:
+        "200":
+          description: The parameters.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [target, kind, parameters]
+                additionalProperties: false
+                properties:
+                  target: {type: string}
+                  kind: {enum: [notebook, flow]}
+                  parameters:
+                    type: [array, "null"]
+                    description: Null if it accepts any parameters.
+                    items:
+                      type: object
+                      required: [name, default, kind, help]
+                      properties:
+                        name: {type: string}
+                        default: {description: The default value.}
+                        kind: {enum: [bool, int, float, str, list, dict, ""]}
+                        help: {type: string, description: A description. May be empty.}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: Get a job.
+      operationId: getJob
+      x-permission: jobs:read
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    patch:
+      summary: Update a job. Omitted fields are unchanged.
+      operationId: changeJob
+      x-permission: jobs:change
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/JobFields"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    delete:
+      summary: Cancel a job's active runs and delete the job. Executed notebooks are kept.
+      operationId: deleteJob
+      x-permission: jobs:change
+      responses:
+        "204": {description: Deleted.}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/report:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {name: run, in: query, schema: {type: string}, description: The ID of a finished run. Defaults to the latest successful run.}
+      - {name: format, in: query, schema: {enum: [page, html, pdf, link], default: page}, description: "Return a page to view, the report as a file, or its shareable URL."}
+      - {name: file, in: query, schema: {type: string}, description: "A table, page or image in the run's folder to return instead of the report."}
+    get:
+      summary: Get a job's report.
+      description: >-
+        The report is the page from a report node, or else the executed notebook without its code, or else the
+        run's results. With the `page` format, errors are also returned as pages.
+      operationId: getReport
+      x-permission: jobs:read
+      responses:
+        "200":
+          description: The report or its URL.
+          content:
+            text/html: {schema: {type: string}}
+            application/pdf: {}
+            application/json:
+              schema:
+                type: object
+                required: [url]
+                additionalProperties: false
+                properties:
+                  url: {type: string}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+        "503": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/sandbox:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: Get the paths and hosts that a job can access.
+      operationId: getJobSandbox
+      x-permission: jobs:read
+      responses:
+        "200": {$ref: "#/components/responses/Sandbox"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    patch:
+      summary: Enable or disable a job's sandbox, or replace its grants. Not available to guests.
+      description: This applies to future runs. Notebook jobs are not sandboxed.
+      operationId: changeJobSandbox
+      x-permission: jobs:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                enabled: {type: boolean, description: False is rejected if the sandbox is required.}
+                grants: {$ref: "#/components/schemas/Grants"}
+      responses:
+        "200": {$ref: "#/components/responses/Sandbox"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/pause:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    post:
+      summary: Pause a job. It can still be run manually.
+      operationId: pauseJob
+      x-permission: jobs:run
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/approval:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: Get the changes to a job's code since it was approved.
+      operationId: reviewJob
+      x-permission: jobs:change
+      responses:
+        "200":
+          description: The changes.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [files, diff, digest, approved_by, approved_at]
+                additionalProperties: false
+                properties:
+                  files: {type: array, items: {type: string}, description: The files that differ.}
+                  diff: {type: string, description: "Unified diff of the job's notebook or flow."}
+                  digest: {type: string, description: Identifies the files as they are now.}
+                  approved_by: {type: string}
+                  approved_at: {type: [number, "null"], description: Null if the job always runs the current file.}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Approve a job's current files.
+      operationId: approveJob
+      x-permission: jobs:change
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                digest: {type: string, description: The digest from the review. The request is rejected if the files have changed since.}
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+        "409": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/resume:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    post:
+      summary: Resume a paused job.
+      operationId: resumeJob
+      x-permission: jobs:run
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/backfills:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: List a job's backfills with their progress, newest first.
+      operationId: listBackfills
+      x-permission: jobs:read
+      responses:
+        "200":
+          description: The backfills.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [backfills]
+                properties:
+                  backfills: {type: array, items: {$ref: "#/components/schemas/Backfill"}}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Backfill a job for up to 1,000 due times in a past range.
+      operationId: backfillJob
+      x-permission: jobs:run
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [start]
+              additionalProperties: false
+              properties:
+                start: {type: string, description: "ISO date or time; in the job's zone unless it has an offset."}
+                end: {type: string, description: "The inclusive end, in the same format. A date includes the entire day. Defaults to now."}
+                rerun: {type: boolean, description: Also rerun times that already succeeded.}
+                dry_run: {type: boolean, description: Only show what would run.}
+      responses:
+        "200":
+          description: Nothing was queued; it was a dry run, or no time needs a run.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/BackfillPlan"}
+        "202":
+          description: The runs are queued.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/BackfillPlan"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/backfills/{backfill}/cancel:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {name: backfill, in: path, required: true, schema: {type: string}, description: The backfill ID.}
+    post:
+      summary: Cancel the queued and running runs of a backfill.
+      operationId: cancelBackfill
+      x-permission: jobs:run
+      responses:
+        "200":
+          description: The backfill.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Backfill"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/runs:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: List a job's runs, newest first.
+      operationId: listRuns
+      x-permission: jobs:read
+      responses:
+        "200": {$ref: "#/components/responses/JobRuns"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Run a job once, now.
+      operationId: runJob
+      x-permission: jobs:run
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                parameters: {type: object, description: Parameter overrides for this run.}
+                resume: {type: string, description: The ID of a run whose finished notebooks are reused.}
+                within: {type: string, description: The ID of the parent run that waits for this one.}
+                due_time: {type: string, description: "The logical date or time of the run, in ISO format. Defaults to now."}
+      responses:
+        "202": {$ref: "#/components/responses/JobRun"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/runs/{run}:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {$ref: "#/components/parameters/run"}
+    get:
+      summary: Get a run, optionally waiting for it to finish.
+      operationId: getRun
+      x-permission: jobs:read
+      parameters:
+        - {$ref: "#/components/parameters/wait"}
+      responses:
+        "200": {$ref: "#/components/responses/JobRun"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/runs/{run}/cancel:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {$ref: "#/components/parameters/run"}
+    post:
+      summary: Cancel a run. A finished run is unchanged.
+      operationId: cancelRun
+      x-permission: jobs:run
+      responses:
+        "200": {$ref: "#/components/responses/JobRun"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/runs/{run}/log:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {$ref: "#/components/parameters/run"}
+    get:
+      summary: Get a run's log in chunks.
+      operationId: getRunLog
+      x-permission: jobs:read
+      parameters:
+        - {name: after, in: query, schema: {type: integer, minimum: 0}, description: The byte offset to start from.}
+      responses:
+        "200":
+          description: A chunk of the log.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [text, next]
+                additionalProperties: false
+                properties:
+                  text: {type: string}
+                  next: {type: integer, description: The `after` of the next request.}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /mail:
+    post:
+      summary: Send an email through the server's mail server, or on a hub through its relay.
+      operationId: sendMail
+      x-permission: jobs:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [to, subject, text]
+              additionalProperties: false
+              properties:
+                to: {type: string, description: "Addresses, separated by commas."}
+                cc: {type: string}
+                bcc: {type: string}
+                subject: {type: string}
+                text: {type: string}
+                is_html: {type: boolean}
+                attachments:
+                  type: array
+                  items:
+                    type: object
+                    required: [name, content]
+                    properties:
+                      name: {type: string}
+                      content: {type: string, description: Base64.}
+      responses:
+        "200":
+          description: The rejected recipients. The email was sent to the others.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [rejections]
+                properties:
+                  rejections:
+                    type: array
+                    items:
+                      type: object
+                      required: [address, code, reason]
+                      properties:
+                        address: {type: string}
+                        code: {type: integer}
+                        reason: {type: string}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "503": {$ref: "#/components/responses/Refused"}
+  /events:
+    post:
+      summary: Run the jobs that wait for a message on a topic.
+      operationId: sendEvent
+      x-permission: jobs:run
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [topic]
+              additionalProperties: false
+              properties:
+                topic: {type: string}
+                payload: {description: Passed to the parameter that the job's trigger specifies.}
+      responses:
+        "202": {$ref: "#/components/responses/JobRuns"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /runs:
+    get:
+      summary: List up to 5,000 runs of all jobs that were due in a time range, newest first.
+      operationId: listAllRuns
+      x-permission: jobs:read
+      parameters:
+        - {name: from, in: query, schema: {type: number, minimum: 0}, description: Seconds since the epoch.}
+        - {name: to, in: query, schema: {type: number, minimum: 0}, description: "Seconds since the epoch; not included."}
+      responses:
+        "200": {$ref: "#/components/responses/JobRuns"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /runs/days:
+    get:
+      summary: Count past and upcoming runs per interval, such as each day of a month.
+      operationId: countRuns
+      x-permission: jobs:read
+      parameters:
+        - {name: at, in: query, required: true, schema: {type: string}, description: "2 to 370 comma-separated times, in seconds since the epoch."}
+      responses:
+        "200":
+          description: >-
+            For each interval, the number of runs by state. `coming` is the number of upcoming scheduled runs.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [days]
+                additionalProperties: false
+                properties:
+                  days: {type: array, items: {type: object, additionalProperties: {type: integer}}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /runs/coming:
+    get:
+      summary: List upcoming scheduled runs in a time range, up to 24 per job per day.
+      operationId: listComingRuns
+      x-permission: jobs:read
+      parameters:
+        - {name: from, in: query, schema: {type: number, minimum: 0}, description: Seconds since the epoch.}
+        - {name: to, in: query, schema: {type: number, minimum: 0}, description: "Seconds since the epoch; not included."}
+      responses:
+        "200":
+          description: The runs.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [coming]
+                additionalProperties: false
+                properties:
+                  coming:
+                    type: array
+                    items:
+                      type: object
+                      required: [job, due]
+                      properties:
+                        job: {type: string, description: The job ID.}
+                        due: {type: number}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+components:
+  parameters:
+    run: {name: run, in: path, required: true, schema: {type: string}, description: The run ID.}
+  responses:
+    Job:
+      description: The job.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Job"}}}
+    JobRun:
+      description: The run.
+      content: {application/json: {schema: {$ref: "#/components/schemas/JobRun"}}}
+    JobRuns:
+      description: The runs.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [runs]
+            additionalProperties: false
+            properties:
+              runs: {type: array, items: {$ref: "#/components/schemas/JobRun"}}
+  schemas:
+    JobFields:
+      type: object
+      description: The user-defined fields of a job. See `vgd_kernel.features.jobs.model`.
+      additionalProperties: false
+      properties: &job
+        target: {type: string, description: "The notebook or flow, relative to the server's root folder."}
+        name: {type: string}
+        paused: {type: boolean, description: Runs only on demand.}
+        parameters: {type: object}
+        kernel: {type: string, description: The kernel that runs the notebook. Defaults to the notebook's own kernel.}
+        trigger: {$ref: "#/components/schemas/Trigger"}
+        retries:
+          type: object
+          additionalProperties: false
+          properties:
+            times: {type: integer, minimum: 0}
+            delay_s: {type: number, minimum: 0}
+            factor: {type: number, minimum: 1}
+            most_s: {type: number, minimum: 0}
+        timeout_s: {type: [number, "null"], exclusiveMinimum: 0}
+        at_once: {type: integer, minimum: 1, description: The maximum number of concurrent runs.}
+        when_busy: {enum: [wait, skip]}
+        catch_up: {enum: [skip, once, all], description: How to handle runs that were missed while no server was running.}
+        notify:
+          type: array
+          items:
+            type: object
+            required: [to]
+            additionalProperties: false
+            properties:
+              "on": {type: array, minItems: 1, items: {enum: [failure, recovery, success]}}
+              attach: {type: array, items: {enum: [html, pdf, tables]}, description: The parts of the report to attach to an email.}
+              to: {type: string, description: "log, https://…, mailto:…, an Apprise URL (slack://…), flow:DEPLOYMENT/NODE"}
+        keep:
+          type: object
+          additionalProperties: false
+          properties:
+            runs: {type: integer, minimum: 1}
+            days: {type: [number, "null"], exclusiveMinimum: 0}
+        placement:
+          oneOf: [{$ref: "#/components/schemas/Placement"}, {type: "null"}]
+    Trigger:
+      description: When a job runs.
+      oneOf:
+        - type: object
+          required: [kind, cron]
+          additionalProperties: false
+          properties:
+            kind: {const: cron}
+            cron: {type: string, description: "Minute hour day month weekday, or seconds first."}
+            timezone: {type: string, description: "The IANA time zone. Defaults to UTC or, on update, to the previous cron expression's time zone."}
+            parameter: {type: string, description: The parameter that receives the due time.}
+        - type: object
+          required: [kind, every_s]
+          additionalProperties: false
+          properties:
+            kind: {const: interval}
+            every_s: {type: number, minimum: 1}
+            parameter: {type: string, description: The parameter that receives the due time.}
+            timezone: {type: string, description: The IANA time zone for due times. Defaults to the server's.}
+        - type: object
+          required: [kind, at]
+          additionalProperties: false
+          properties:
+            kind: {const: once}
+            at: {type: string, format: date-time}
+            parameter: {type: string, description: The parameter that receives the due time.}
+            timezone: {type: string, description: The IANA time zone for due times. Defaults to the offset of at.}
+        - type: object
+          required: [kind, path]
+          additionalProperties: false
+          properties:
+            kind: {const: file}
+            path: {type: string, description: Relative to the server's root folder. * matches any name.}
+            parameter: {type: string, description: The parameter that receives the list of changed files.}
+        - type: object
+          required: [kind, topic]
+          additionalProperties: false
+          properties:
+            kind: {const: topic}
+            topic: {type: string, description: "+ matches one level, and # matches all remaining levels."}
+            parameter: {type: string, description: The parameter that receives the payload.}
+        - type: object
+          required: [kind, job]
+          additionalProperties: false
+          properties:
+            kind: {const: job}
+            job: {type: string, description: The ID of the upstream job.}
+            when: {enum: [success, failure, end]}
+            parameter: {type: string, description: The parameter that receives the upstream run's results.}
+        - type: object
+          required: [kind]
+          additionalProperties: false
+          properties:
+            kind: {const: none}
+    Job:
+      type: object
+      required: [id, name, owner, created, paused, target, parameters, kernel, trigger, retries, timeout_s, at_once, when_busy, catch_up, notify, keep, placement, when, next_run, last_run]
+      additionalProperties: false
+      properties:
+        <<: *job
+        id: {type: string}
+        owner: {type: string}
+        created: {type: number}
+        when: {type: string, description: A human-readable schedule.}
+        problem: {type: string, description: "The reason that it cannot run, such as a missing file. Empty if its file exists."}
+        unapproved: {type: array, items: {type: string}, description: Code files that changed after approval. Omitted if there are none.}
+        next_run: {type: [number, "null"], description: Seconds since the epoch.}
+        watches: {type: string, description: "After a change, the absolute pattern of a file trigger."}
+        warnings: &warnings
+          type: array
+          items: {type: string}
+          description: After a change, likely mistakes, such as parameters that the notebook does not declare.
+        last_run:
+          oneOf: [{$ref: "#/components/schemas/JobRun"}, {type: "null"}]
+    Backfill:
+      type: object
+      required: [id, job, state, first, last, total, done, counts]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        job: {type: string}
+        state: {enum: [running, succeeded, failed, cancelled]}
+        first: {type: string, description: Earliest due time of its runs.}
+        last: {type: string, description: Latest due time of its runs.}
+        total: {type: integer, description: Number of its runs.}
+        done: {type: integer, description: The number of finished runs.}
+        counts: {type: object, additionalProperties: {type: integer}, description: Its runs by state.}
+    BackfillPlan:
+      type: object
+      required: [times, warnings, backfill]
+      additionalProperties: false
+      properties:
+        times:
+          type: array
+          items:
+            type: object
+            required: [due_time, action]
+            properties:
+              due_time: {type: string}
+              action: {enum: [run, succeeded, pending], description: "Either run, or the reason that the time is skipped."}
+        warnings: {type: array, items: {type: string}}
+        backfill:
+          oneOf: [{$ref: "#/components/schemas/Backfill"}, {type: "null"}]
+    JobRun:
+      type: object
+      required: [id, job, state, attempt, cause, scheduled, started, finished, parameters, resumes, within, folder, output, files, results, error, progress]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        job: {type: string}
+        state: {enum: [queued, running, succeeded, failed, cancelled, skipped]}
+        attempt: {type: integer, minimum: 1}
+        cause: {type: string}
+        scheduled: {type: number}
+        started: {type: [number, "null"]}
+        finished: {type: [number, "null"]}
+        parameters: {type: object}
+        due_time: {type: string, description: "The logical time of the run, in ISO 8601 format in the job's time zone. Available to the run as VGD_DUE_TIME."}
+        due_parameter: {type: string, description: Name of the parameter that gets the due time.}
+        backfill: {type: string, description: The ID of the backfill that it belongs to.}
+        resumes: {type: string, description: The ID of the run that it resumes.}
+        retry_of: {type: string, description: The ID of the run that it retries from the failed node.}
+        note: {type: string, description: "In the response to a retry: what the retry does."}
+        within: {type: string, description: The ID of the parent run that waits for it.}
+        traceparent: {type: string, description: The trace context of the request that started it. Available to its notebook as TRACEPARENT.}
+        folder: {type: string, description: Path of the run's own folder.}
+        output: {type: string, description: The path of the executed notebook.}
+        files: {type: array, items: {type: string}}
+        results: {type: object}
+        warnings: *warnings
+        error: {type: string}
+        undelivered: {type: object, additionalProperties: {type: string}, description: "The reason for each failed notification, keyed by its `to`. Omitted if there are none."}
+        progress:
+          type: [object, "null"]
+          required: [done, of, text]
+          properties:
+            done: {type: integer}
+            of: {type: integer}
+            text: {type: string}
