@@ -798,7 +798,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                on: {type: boolean, default: true, description: False puts the worker back in service.}
+                "on": {type: boolean, default: true, description: False puts the worker back in service.}
       responses:
         "200":
           description: The worker.
