@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel._moved_modules import MovedModules
 
-sys.meta_path.append(MovedModules())
+MovedModules().install()
 
 _CORE_NAMES = {
     "Flow": "vgd_kernel.notebook.flow",

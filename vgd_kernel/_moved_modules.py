@@ -11,7 +11,7 @@ import importlib.util
 import sys
 from collections.abc import Callable, Sequence
 from functools import cache
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder
 from types import CodeType, ModuleType
 from typing import Any, TypeVar
 
@@ -61,14 +61,22 @@ def pickled_as(module: str) -> Callable[[NamedT], NamedT]:
 
 
 class MovedModules:
-    """Finds and loads an old path; the last entry of ``sys.meta_path``."""
+    """Finds and loads an old path."""
+
+    def install(self) -> None:
+        """Precede `PathFinder`, which takes a folder with only ``__pycache__`` for a package."""
+        finders = sys.meta_path
+        finders.insert([*finders, PathFinder].index(PathFinder), self)
 
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Return the specification of an old path, None for any other name."""
-        if not name.startswith((_ROOT, _SERVER)) or name not in moved():
+        """Return the specification of an old or current module of this project."""
+        if not name.startswith((_ROOT, _SERVER)):
             return None
+        current = PathFinder.find_spec(name, path, target)
+        if (current and current.origin) or name not in moved():
+            return current
         is_package = any(old.startswith(f"{name}.") for old in moved())
         # `python -m` puts the origin in sys.argv[0], where libraries expect a string
         return ModuleSpec(name, self, origin=name, is_package=is_package)  # type: ignore[arg-type]

@@ -17,6 +17,16 @@ def test_every_row_of_the_table_leads_to_modules_that_exist():
     assert [home for home in homes if not getattr(find_spec(home), "has_location", False)] == []
 
 
+def test_a_folder_that_an_upgrade_left_behind_does_not_hide_an_old_package(tmp_path):
+    (tmp_path / "scheduler_adapter/__pycache__").mkdir(parents=True)
+    code = (
+        f"import vgd_server; vgd_server.__path__.append({str(tmp_path)!r})\n"
+        "from vgd_server.scheduler_adapter import take_over; print(take_over.__module__)"
+    )
+    printed = subprocess.check_output([sys.executable, "-c", code], text=True)
+    assert printed == "vgd_kernel.features.jobs.scheduler_adapter\n"
+
+
 def test_an_old_path_gives_the_same_module_and_classes():
     from vgd_kernel.nodes.data.sort_rows import SortRows
     from vgd_kernel.services.healing import guards
