@@ -69,7 +69,7 @@ paths:
         "403": {$ref: "#/components/responses/Refused"}
   /secrets/{id}:
     parameters:
-      - {$ref: "#/components/parameters/id"}
+      - {name: id, in: path, required: true, schema: {type: string}, description: The node ID.}
     put:
       summary: Store a node's secrets, encrypted. An empty string deletes a secret.
       operationId: setSecrets
@@ -394,7 +394,6 @@ components:
   securitySchemes:
     token: {type: apiKey, in: header, name: Authorization}
   parameters:
-    id: {name: id, in: path, required: true, schema: {type: string}, description: The job ID.}
     file: {name: path, in: query, required: true, schema: {type: string}, description: "The file path, relative to the server's root folder."}
   responses:
     Refused:

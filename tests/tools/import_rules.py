@@ -16,9 +16,6 @@ from vgd_kernel.feature import PACKAGE, features
 
 ROOT = Path(__file__).parents[2]
 
-FOR_TYPE_CHECKERS = ("vgd_kernel",)
-"""These modules tell type checkers what discovery finds at run time."""
-
 WEB = ("extension", "routes", "web_service")
 """The modules and packages of a feature that may need Tornado and Jupyter Server."""
 
@@ -98,8 +95,7 @@ def imports_of(*, with_types):
 
 def problems(at_run_time, with_types, declared):
     for importer, imported in sorted(with_types):
-        is_exempt = importer in FOR_TYPE_CHECKERS and (importer, imported) not in at_run_time
-        if not is_exempt and (rule := broken_rule(importer, imported, declared)):
+        if rule := broken_rule(importer, imported, declared):
             yield f"{importer} imports {imported}: {rule}"
     packages = {
         tuple(".".join(module.split(".")[:3]) for module in pair)

@@ -35,7 +35,7 @@ MOST_NAME = 200
 _UNCHANGING = frozenset({"asked", "called", "previewed", "sent a message"})
 """Actions that change no field, and may come many times a second."""
 
-logger = logging.getLogger("vgd_kernel.features.audit.extension")  # logging configurations name it
+logger = logging.getLogger("vgd_server.watching")  # logging configurations name it
 
 
 def _load(app: Any) -> None:

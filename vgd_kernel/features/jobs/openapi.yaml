@@ -528,6 +528,7 @@ paths:
         "403": {$ref: "#/components/responses/Refused"}
 components:
   parameters:
+    id: {name: id, in: path, required: true, schema: {type: string}, description: The job ID.}
     run: {name: run, in: path, required: true, schema: {type: string}, description: The run ID.}
   responses:
     Job:
