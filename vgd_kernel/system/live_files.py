@@ -12,15 +12,18 @@ import hashlib
 import sqlite3
 import tempfile
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager
-from io import BufferedReader
+from contextlib import closing, contextmanager
+from io import BufferedReader, BytesIO
 from pathlib import Path
 
 from vgd_kernel.system.paths import file_uri
 from vgd_kernel.system.sqlite import opened
 
 SQLITE_HEADER = b"SQLite format 3\0"
+SIDE_FILES = ("-wal", "-shm", "-journal")
+"""The suffixes of the files that SQLite keeps beside a database."""
 
+_MAX_IN_MEMORY_BYTES = 2**28
 _MIN_PAGE_BYTES = 512
 _PAGES_PER_STEP = 4096
 """Ctrl+C is handled between the steps of a copy."""
@@ -47,6 +50,14 @@ def is_database(path: Path) -> bool:
     except sqlite3.Error as error:
         return error.sqlite_errorcode == sqlite3.SQLITE_CORRUPT  # also during a commit
     return True
+
+
+def is_side_file(path: Path) -> bool:
+    """Tell whether a file is part of a database beside it; a pattern or folder must skip it."""
+    if not path.name.endswith(SIDE_FILES):
+        return False
+    database = path.parent / path.name.rpartition("-")[0]
+    return database.is_file() and is_database(database)
 
 
 def first_bytes(path: Path, count: int) -> bytes:
@@ -76,19 +87,27 @@ def database_copy(path: Path) -> Iterator[Path]:
 
 
 @contextmanager
-def open_content(path: Path) -> Iterator[BufferedReader]:
+def open_content(path: Path) -> Iterator[BufferedReader | BytesIO]:
     """Open a file for reading; a database with a write-ahead log is read from a complete copy.
 
     Raises:
         OSError: It cannot be read.
     """
-    with ExitStack() as stack:
-        if write_ahead_log(path) and is_database(path):
-            try:
-                path = stack.enter_context(database_copy(path))
-            except sqlite3.Error as error:
-                raise OSError(errno.EIO, str(error), str(path)) from error
-        yield stack.enter_context(path.open("rb"))
+    if not (write_ahead_log(path) and is_database(path)):
+        with path.open("rb") as file:
+            yield file
+        return
+    try:
+        if hasattr(sqlite3.Connection, "serialize") and path.stat().st_size < _MAX_IN_MEMORY_BYTES:
+            # the bytes that the file has once it is closed; a copy has other counters in its header
+            with opened(path, "BEGIN; SELECT count(*) FROM sqlite_master", access="rw") as database:
+                content = database.serialize()
+            yield BytesIO(content)
+        else:
+            with database_copy(path) as copy, copy.open("rb") as file:
+                yield file
+    except sqlite3.Error as error:
+        raise OSError(errno.EIO, str(error), str(path)) from error
 
 
 def file_digest(path: Path) -> str:
@@ -98,6 +117,6 @@ def file_digest(path: Path) -> str:
 
 
 __all__ = (
-    "SQLITE_HEADER", "database_copy", "file_digest", "first_bytes", "is_database", "open_content",
-    "write_ahead_log",
+    "SIDE_FILES", "SQLITE_HEADER", "database_copy", "file_digest", "first_bytes", "is_database",
+    "is_side_file", "open_content", "write_ahead_log",
 )  # fmt: skip

@@ -18,9 +18,6 @@ from typing import IO
 from vgd_kernel.system.files import without_links
 from vgd_kernel.system.live_files import SQLITE_HEADER, database_copy
 
-SIDE_FILES = ("-wal", "-shm", "-journal")
-"""Endings of what SQLite keeps beside a database; its copy has all that counts of them."""
-
 SMALL_BYTES = 8 * 1024 * 1024
 """A file up to this size is read whole, and again when it changed meanwhile."""
 
@@ -99,4 +96,4 @@ def _has_changed(file: IO[bytes], before: os.stat_result) -> bool:
     return (now.st_mtime_ns, now.st_size) != (before.st_mtime_ns, before.st_size)
 
 
-__all__ = ("SIDE_FILES", "Snapshot", "of_bytes", "snapshot")
+__all__ = ("Snapshot", "of_bytes", "snapshot")

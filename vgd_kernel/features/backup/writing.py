@@ -32,12 +32,13 @@ from vgd_kernel.features.backup.manifest import (
     silently,
 )
 from vgd_kernel.features.backup.sealing import Sealer, check_passphrase
-from vgd_kernel.features.backup.snapshots import SIDE_FILES, Snapshot, of_bytes, snapshot
+from vgd_kernel.features.backup.snapshots import Snapshot, of_bytes, snapshot
 from vgd_kernel.features.backup.walking import Walk
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system import posix
 from vgd_kernel.system.files import atomic_writer, locked
+from vgd_kernel.system.live_files import SIDE_FILES
 
 MOST_WARNINGS = 20
 

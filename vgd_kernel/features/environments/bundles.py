@@ -16,7 +16,7 @@ from vgd_kernel.features.environments.nodes.python_environment import PythonEnvi
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.model.code_paths import python_paths
 from vgd_kernel.model.python_environment import Entries, declarations, python_sources
-from vgd_kernel.system.live_files import open_content
+from vgd_kernel.system.live_files import is_side_file, open_content
 
 MOST_BYTES, MOST_FILES = 100_000_000, 2000
 """Of the files of one bundle; the server's store keeps them with the revision."""
@@ -113,7 +113,7 @@ def _files(path: Path, pattern: str = "**") -> list[Path]:
 
 def _listed(folder: Path, name: str) -> list[Path]:
     paths = [folder / name] if (folder / name).exists() else _matches(folder, name)
-    if files := [file for path in paths for file in _files(path)]:
+    if files := [file for path in paths for file in _files(path) if not is_side_file(file)]:
         return files
     raise PackageError(
         f"The flow's Python environment lists {name}, but {folder} has no such file. Add it, or "

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import json
+import os
 import sys
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
@@ -17,7 +18,7 @@ from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.uv import PackageError, has_uv
 from vgd_kernel.model.python_environment import Entries, Installation
 from vgd_kernel.system.files import atomic_writer, locked_folder, sync_folder, write_whole
-from vgd_kernel.system.live_files import file_digest
+from vgd_kernel.system.live_files import SIDE_FILES, file_digest
 
 _PLACED = ".vgd-files.json"
 
@@ -115,6 +116,10 @@ class Prepared:
                         (folder / name).unlink()
                 for name, digest in self.bundle.files.items():
                     if self.files and (before.get(name) != digest or not (folder / name).exists()):
+                        # SQLite would apply the log of the old database to the new one
+                        for side in {name + end for end in SIDE_FILES} - self.bundle.files.keys():
+                            if os.path.isfile(folder / side):  # noqa: PTH113 - may be too long
+                                (folder / side).unlink(missing_ok=True)
                         _copy(self.files / name, folder / name)
                 if before != self.bundle.files:
                     write_whole(folder / _PLACED, json.dumps(self.bundle.files).encode())

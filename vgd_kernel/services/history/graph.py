@@ -18,7 +18,7 @@ from vgd_kernel.model.python_environment import declarations, python_sources
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.secretless import without_secrets
 from vgd_kernel.model.wiring import wires_of
-from vgd_kernel.system.live_files import write_ahead_log
+from vgd_kernel.system.live_files import is_side_file, write_ahead_log
 
 _COSMETIC = frozenset({"x", "y", "w", "h", "g", "l", "z", "wires", "name", "info", "icon"})
 _RUNS_CODE = frozenset({"function", "python", "link call"})
@@ -144,7 +144,7 @@ class Graph:
                 pattern = f"{each.name}/*" if (folder / each.name).is_dir() else each.name
                 names = sorted(glob.glob(pattern, root_dir=folder))  # noqa: PTH207 - may be absolute
             for name in names[:_MAX_FILES]:
-                if (folder / name).is_file():
+                if (folder / name).is_file() and not is_side_file(folder / name):
                     status = (folder / name).stat()
                     stamps[name] = [status.st_size, status.st_mtime_ns]
                     with suppress(FileNotFoundError):  # its last connection has just closed

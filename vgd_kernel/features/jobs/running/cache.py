@@ -18,7 +18,7 @@ from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.run_variables import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
-from vgd_kernel.system.live_files import file_digest
+from vgd_kernel.system.live_files import file_digest, is_side_file
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
@@ -108,11 +108,12 @@ def key_of(
     if code := local_code(notebook, _sources(notebook, data)):
         whole.update(json.dumps(code, sort_keys=True).encode())
     for pattern in inputs:
-        files = sorted(path for path in notebook.parent.glob(pattern) if path.is_file())
+        matches = notebook.parent.glob(pattern)
+        files = sorted(path for path in matches if path.is_file() and not is_side_file(path))
         if not files:
             raise TargetError(
                 f"The input file {pattern!r} of notebook {notebook.name} was not found in "
-                f"{notebook.parent}. Correct the node's input files."
+                f"{notebook.parent}. Correct the node's input files; for a folder, write NAME/*."
             )
         for file in files:
             whole.update(f"{file.relative_to(notebook.parent)}\0{file_digest(file)}\0".encode())

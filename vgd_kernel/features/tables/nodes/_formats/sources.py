@@ -23,7 +23,7 @@ from vgd_kernel.model.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.folders import current
 from vgd_kernel.model.guard import Guard
 from vgd_kernel.system.http import limited
-from vgd_kernel.system.live_files import first_bytes
+from vgd_kernel.system.live_files import first_bytes, is_side_file
 
 SUFFIXES: dict[str, Format] = {
     **dict.fromkeys((".csv", ".tsv", ".tab", ".txt"), "csv"),
@@ -117,7 +117,10 @@ def _local(location: str, guard: Guard) -> list[Source]:
         base = next((parent for parent in path.parents if parent.is_dir()), Path())
         pattern = Path(glob.escape(str(base)), path.relative_to(base))
         matches = glob.iglob(str(pattern), recursive=True)  # noqa: PTH207 - the pattern is absolute
-        names = _in_order(name for name in matches if Path(name).is_file())
+        files = (name for name in matches if Path(name).is_file())
+        names = _in_order(
+            name for name in files if not (guard.allows_path(name) and is_side_file(Path(name)))
+        )
     if not names:
         raise _nothing_at(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result
