@@ -209,7 +209,10 @@ class SqliteDriver:
         insert = f"INSERT INTO {target} ({table.names}) VALUES ({marks})"  # noqa: S608 - quoted
         columns = enumerate(table.columns.items())
         times = {at: quoted(name) for at, (name, type) in columns if TEMPORAL.match(type)}
-        rows = with_stored_time_format(table.data, self._connection, target, times)
+        try:
+            rows = with_stored_time_format(table.data, self._connection, target, times)
+        except ValueError as error:
+            raise SqlError(f"Could not append: {error}.") from None
         self._connection.executemany(insert, rows)
 
     @contextlib.contextmanager

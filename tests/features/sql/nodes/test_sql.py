@@ -551,20 +551,31 @@ def test_sqlite3_in_the_same_process_loses_no_rows_and_holds_its_locks(stack):
     assert [row["id"] for row in desk.rows()] == [1, 2, 3, 4, 5, 6, 7]
 
 
-@pytest.mark.parametrize("time", ["", "T00:00:00", " 00:00:00"])
+@pytest.mark.parametrize("time", ["", "T00:00:00", " 00:00", " 00:00:00.000000", "T00:00:00.000Z"])
 def test_both_nodes_append_times_in_the_stored_format(stack, time):
     own = stack.enter_context(contextlib.closing(sqlite3.connect("days.db")))
     own.executescript(
         f"CREATE TABLE t(d UNIQUE); INSERT INTO t VALUES (NULL), ('2024-01-01{time}')"
     )
     desk, flow = Desk(stack, file="days.db", table="t"), Flow()
-    days = pd.DataFrame({"d": pd.to_datetime(["2024-01-02", None, "2024-01-03"])})
+    days = pd.DataFrame({"d": pd.to_datetime(["2024-01-02", None, "2024-01-03"], utc="Z" in time)})
     desk.rows("", days[:2])
     flow.write_table("days.db", sheet="t", append=True, id="node").debug(id="out")
     call(stack.enter_context(flow.run()), payload=days[1:])
     stored = own.execute("SELECT d FROM t WHERE d NOT NULL ORDER BY d").fetchall()
     assert stored == [(f"2024-01-0{day}{time}",) for day in (1, 2, 3)]
-    assert "UNIQUE" in desk.ask("", [{"d": date(2024, 1, 1)}])["error"]["message"]
+    assert "UNIQUE" in desk.ask("", days[2:])["error"]["message"]
+
+
+def test_a_stored_time_format_drops_nothing_and_numbers_get_no_text(stack):
+    desk = Desk(stack, file="days.db", setup="CREATE TABLE IF NOT EXISTS t(d, epoch)")
+    desk.rows("INSERT INTO t VALUES ('2024-01-01 08:00', 1704096000)")
+    desk.rows("", [{"d": date(2024, 1, 2)}], table="t")
+    desk.rows("", [{"d": pd.Timestamp("2024-01-03 08:00:01")}], table="t")
+    stored = [row["d"] for row in desk.rows("SELECT d FROM t")]
+    assert stored[1:] == ["2024-01-02 00:00", "2024-01-03 08:00:01"]
+    refused = desk.ask("", [{"epoch": date(2024, 1, 2)}], table="t")
+    assert "stores numbers, such as 1704096000" in refused["error"]["message"]
 
 
 def test_duckdb_does_not_take_a_day_for_the_year(stack):
