@@ -6,6 +6,7 @@ import re
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import httpx
 import pytest
@@ -17,6 +18,7 @@ from waiting import wait_until
 import vgd_kernel
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import FeatureError
+from vgd_kernel.features.audit import extension as audit
 from vgd_kernel.features.monitoring.collector import Collector
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import PlatformError
@@ -32,6 +34,7 @@ from pydantic import BaseModel
 
 class GreeterSettings(BaseModel):
     greeting: str = "Hello"
+    "The word before the name."
 
 TABLES = {"greeter": GreeterSettings}
 """,
@@ -275,6 +278,12 @@ def test_a_duplicate_route_names_both_files(monkeypatch):
     monkeypatch.setattr("vgd_server.handlers.ROUTES", [("/jobs/{other}", object)], raising=False)
     with pytest.raises(FeatureError, match=r'"/jobs/{}" .*handlers.__init__.py and .*jobs.py'):
         routes()
+
+
+def test_an_audit_watch_for_no_route_is_refused(monkeypatch):
+    monkeypatch.setattr("vgd_server.handlers.WATCHES", [("banner", object)], raising=False)
+    with pytest.raises(FeatureError, match='"banner", which no route changes'):
+        audit.HOOKS.load(SimpleNamespace(settings={"vgd_settings": None}))
 
 
 def test_a_service_that_is_not_provided_yet_names_the_feature_to_require():

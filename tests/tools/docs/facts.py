@@ -43,7 +43,9 @@ def settings() -> str:
     ]
     for name, section in Settings.model_fields.items():
         model: Any = section.annotation
-        texts, summary = field_docs(model), model.__doc__.partition("\n")[0]
+        texts, summary = field_docs(model), (model.__doc__ or "").partition("\n")[0]
+        missing = sorted(model.model_fields.keys() - texts.keys())
+        assert not missing, f"Add a docstring below these fields of {model.__name__}: {missing}"
         rows = (
             (variable(field), code(field), default(about), texts[field])
             for field, about in model.model_fields.items()

@@ -22,6 +22,7 @@ from vgd_server.people import person_of
 from vgd_server.routes import declared
 
 from vgd_kernel.app import secret_store
+from vgd_kernel.feature import FeatureError
 from vgd_kernel.features.audit.differences import Facts, Hidden, difference
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.audit.subjects import Subject, subject_of
@@ -41,7 +42,18 @@ logger = logging.getLogger("vgd_server.watching")  # logging configurations name
 def _load(app: Any) -> None:
     settings = app.settings["vgd_settings"]
     app.settings["vgd_audit"] = cache(lambda: AuditLog(state_folder(settings(), app.root)))
-    app.settings["vgd_watches"] = dict(declared("WATCHES"))
+    app.settings["vgd_watches"] = _watches()
+
+
+def _watches() -> dict[str, type]:
+    watches = dict(declared("WATCHES"))
+    kinds = {subject_of(f"PUT /vgd/api{path}").kind for path, _ in declared("ROUTES")}
+    if unknown := sorted(watches.keys() - kinds):
+        raise FeatureError(
+            f'WATCHES names "{unknown[0]}", which no route changes. Use one of: '
+            f"{', '.join(sorted(kinds))}."
+        )
+    return watches
 
 
 async def _watch(handler: Any, method: Callable[[], Awaitable[Any]]) -> Any:
