@@ -40,7 +40,7 @@ def keep_moved_names(module: str) -> None:
         if name == "__all__" or not (name.startswith("_") or f"{module}.{name}" in moved()):
             homes = map(importlib.import_module, moved().get(module, ()))
             if name == "__all__":
-                return [each for home in homes for each in getattr(home, "__all__", ())]
+                return [each for home in homes for each in vars(home) if each[0] != "_"]
             for home in homes:
                 if hasattr(home, name):
                     return getattr(home, name)
@@ -102,6 +102,3 @@ class MovedModules:
         spec: Any = importlib.util.find_spec(home)
         code: CodeType | None = spec.loader.get_code(home)
         return code
-
-
-__all__ = ("MovedModules", "keep_moved_names", "moved", "pickled_as")

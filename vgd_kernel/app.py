@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypeVar
 
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.equipment import deployment_services, make_services, runtime_services
+from vgd_kernel.equipment import deployment_services as deployment_services
+from vgd_kernel.equipment import make_services as make_services
+from vgd_kernel.equipment import runtime_services
 from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem, VgdError
 from vgd_kernel.model.flow import FlowDocument
@@ -291,18 +293,3 @@ async def _run_hooks(features: list[Hooks], name: str, *arguments: object) -> No
 
 
 keep_moved_names(__name__)
-
-__all__ = (
-    "Hooks",
-    "Platform",
-    "check_flow",
-    "deployment_services",
-    "job_history",
-    "make_services",
-    "open_revisions",
-    "runtime_services",
-    "secret_store",
-    "start_run",
-    "types_for",
-    "under_policy",
-)

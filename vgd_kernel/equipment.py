@@ -122,5 +122,3 @@ def _sandboxes(settings: Settings) -> Sandboxes:
 
 
 keep_moved_names(__name__)
-
-__all__ = ("deployment_services", "make_services", "runtime_services", "sandbox_site")

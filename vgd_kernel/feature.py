@@ -156,15 +156,3 @@ def extended(base: type, part: str) -> type:
     ]
     name = "Extended" + base.__name__.removeprefix("Base")
     return type(name, (*reversed(subclasses), base), {"__module__": __name__})
-
-
-__all__ = (
-    "PACKAGE",
-    "Feature",
-    "FeatureError",
-    "extended",
-    "features",
-    "part_names",
-    "parts",
-    "unique",
-)

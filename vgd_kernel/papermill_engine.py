@@ -72,5 +72,3 @@ if papermill_engines.get_engine(None) is NBClientEngine:  # another package's de
 execute_notebook = NotebookEngine.execute_notebook
 nb_kernel_name = NotebookEngine.nb_kernel_name
 nb_language = NotebookEngine.nb_language
-
-__all__ = ("NotebookEngine", "execute_notebook", "nb_kernel_name", "nb_language")

@@ -358,27 +358,3 @@ def change_environment(changes: Mapping[str, str | None]) -> None:
 
 
 keep_moved_names(__name__)
-
-__all__ = (
-    "FILE",
-    "PROCESS_VARIABLES",
-    "SERVER_FOLDER_VARIABLE",
-    "Settings",
-    "change_environment",
-    "drop_secret_variables",
-    "identity_folder",
-    "models_folder",
-    "palette_folder",
-    "ports_folder",
-    "process_environment",
-    "read_settings",
-    "revisions_file",
-    "secret_variables",
-    "secrets_folder",
-    "security_folder",
-    "server_state_dir",
-    "state_folder",
-    "tables_file",
-    "user_state_folder",
-    "whole_environment",
-)

@@ -111,6 +111,3 @@ def refusal(permission: str, *, is_guest: bool = False) -> str:
     if is_guest:
         whom = "the user who shared it with you; your role must also allow it"
     return f"You are not allowed to {text}: this requires the {permission} permission. Ask {whom}."
-
-
-__all__ = ("allowed", "allowed_socket", "has_permission", "permissions", "refusal")

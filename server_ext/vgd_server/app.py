@@ -123,6 +123,3 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         await self.settings["vgd_intake"].close()
         await self.settings[SETTING].stop()
         await self.settings["vgd_forwarder"].close()
-
-
-__all__ = ("SETTING", "VGDServerApp")

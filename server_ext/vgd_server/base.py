@@ -225,13 +225,3 @@ def describe_error(status_code: int, error: BaseException | None) -> dict[str, A
         "message": "Internal server error. See the server log for the cause, and please report it.",
         "reason": standard.replace(" ", ""),
     }
-
-
-__all__ = (
-    "MAX_WAIT_S",
-    "Body",
-    "BodyError",
-    "VGDHandler",
-    "describe_error",
-    "wants_marked_numbers",
-)

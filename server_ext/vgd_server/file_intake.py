@@ -159,6 +159,3 @@ def _content(model: dict[str, Any], path: str) -> bytes | None:
 
 def _with_content(model: dict[str, Any], content: bytes) -> dict[str, Any]:
     return {**model, "format": "text", "content": content.decode()}
-
-
-__all__ = ("FileIntake",)

@@ -340,20 +340,3 @@ def _silent(place: ServerPlace, error: BaseException) -> PeerError:
         f"{place.url}, which manages the deployments and jobs, is not responding "
         f"({error or type(error).__name__}). Try again, or start it."
     )
-
-
-__all__ = (
-    "API",
-    "CHANGE",
-    "ELECTION_POLL_S",
-    "ELECTION_WAIT_S",
-    "ROOT_HEADER",
-    "ElsewhereError",
-    "Forwarder",
-    "changing_action",
-    "enter_named_space",
-    "relay",
-    "send_on",
-    "target",
-    "who_asks",
-)  # fmt: skip

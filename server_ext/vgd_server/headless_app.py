@@ -120,6 +120,3 @@ def free_port() -> int:
     with socket.socket() as probe:
         probe.bind((LOOPBACK, 0))
         return int(probe.getsockname()[1])
-
-
-__all__ = ("HeadlessApp", "configure")

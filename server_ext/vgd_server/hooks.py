@@ -32,6 +32,3 @@ def hooks(name: str) -> list[Callable[..., Any]]:
     """Return one of the `ExtensionHooks` of all features, in the order of ``requires``."""
     declared = (part.HOOKS for part in parts("extension") if hasattr(part, "HOOKS"))
     return [hook for each in declared if (hook := getattr(each, name))]
-
-
-__all__ = ("ExtensionHooks", "hooks")

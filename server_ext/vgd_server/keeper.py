@@ -179,6 +179,3 @@ class PlatformKeeper:
             with contextlib.suppress(ElsewhereError, PlatformError):
                 await self._open()
         logger.info("This server has taken over the deployments and jobs of %s", self._folder)
-
-
-__all__ = ("PlatformKeeper",)

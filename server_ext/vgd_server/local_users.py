@@ -73,6 +73,3 @@ def _basic(header: str) -> tuple[str, str] | None:
     except (binascii.Error, UnicodeDecodeError):
         return None
     return name, password
-
-
-__all__ = ("LocalUsers",)

@@ -231,6 +231,3 @@ def _log_failure(old: Path, new: Path | None, reason: str) -> None:
         "them manually.",
         old, f"move to {new}" if new else "deletion", reason,
     )  # fmt: skip
-
-
-__all__ = ("MoveFollower", "locate")

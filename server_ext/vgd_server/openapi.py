@@ -46,7 +46,5 @@ def document() -> dict[str, Any]:
     return core | {"paths": sections.pop("paths"), "components": sections}
 
 
-__all__ = ("document",)
-
 if __name__ == "__main__":
     sys.stdout.write(json.dumps(document(), indent=2) + "\n")

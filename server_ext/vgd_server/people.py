@@ -137,9 +137,3 @@ def hub_roles(hub_user: dict[str, Any], settings: RightsSettings) -> list[str]:
     scopes = [str(scope).removeprefix(HUB_SCOPE) for scope in hub_user.get("scopes", ())]
     groups = [settings.groups.get(group, ()) for group in hub_user.get("groups", ())]
     return [name for name in scopes if granted([name])] + [r for group in groups for r in group]
-
-
-__all__ = (
-    "HEADER", "HUB_SCOPE", "Person", "has_token", "hub_roles", "looking", "may_change", "person_of",
-    "roles_of",
-)  # fmt: skip

@@ -54,6 +54,3 @@ def _parts(route: tuple[str, type]) -> list[str]:
 
 def _pattern(template: str) -> str:
     return re.sub(r"{(\w+)}", lambda m: "(.+)" if m[1] == "path" else "([^/]+)", template)
-
-
-__all__ = ("declared", "routes", "server_routes", "templates")

@@ -50,6 +50,3 @@ def origin(rows: Iterable[Mapping[str, Any]], usual_cpu: str) -> str:
     """Return the commits of some rows, each with its processor if that is not the usual one."""
     stamps = dict.fromkeys((row["commit"], row["cpu"]) for row in rows)
     return ", ".join(id if cpu == usual_cpu else f"{id} on {cpu}" for id, cpu in stamps)
-
-
-__all__ = ("commit", "machine", "origin", "stamp")

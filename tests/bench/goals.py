@@ -176,18 +176,3 @@ def put_table(readme: Path, part: str, text: str) -> None:
     if not mark or not closing:
         raise ValueError(f"saw no {begin.strip()} and {end} in {readme}; put both lines there.")
     readme.write_text(f"{before}{begin}\n{text}\n\n{end}{after}", encoding="utf-8")
-
-
-__all__ = (
-    "NO_GOAL",
-    "Measure",
-    "Row",
-    "measure_parts",
-    "middle_of",
-    "put_table",
-    "show",
-    "single",
-    "table",
-    "worst_of",
-    "write",
-)

@@ -94,6 +94,3 @@ def table(folder: Path) -> str:
         cells = each.task, each.peer, *values, each.verdict, origin([each.row], cpu)
         lines.append(f"| {' | '.join(cells)} |")
     return "\n".join(lines)
-
-
-__all__ = ("table",)

@@ -7,7 +7,8 @@ import time
 from patience import PATIENCE_S
 
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
+from vgd_kernel.features.deployments.worker.worker import host_flows
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import installed
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.store import Store

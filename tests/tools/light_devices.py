@@ -11,7 +11,8 @@ from pathlib import Path
 from vgd_kernel.equipment import deployment_services
 from vgd_kernel.features.deployments.joining import SCHEDULER, join
 from vgd_kernel.features.deployments.worker.home import Home
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+from vgd_kernel.features.deployments.worker.worker import serve
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.model.registry import installed
 

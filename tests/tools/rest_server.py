@@ -14,7 +14,8 @@ from servers import start_platform
 from tornado.httpclient import HTTPClientError
 from vgd_server import openapi
 
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+from vgd_kernel.features.deployments.worker.worker import serve
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import installed
 
 SPEC = openapi.document()

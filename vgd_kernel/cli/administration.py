@@ -45,6 +45,3 @@ def client_of(arguments: argparse.Namespace) -> Client:
         return server()
     place = find_hub(whole_environment())
     return Client(place.url, place.token)
-
-
-__all__ = ("add_hub", "client_of", "local_spaces")

@@ -59,6 +59,3 @@ def _name_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
                 f'The name "{name}" is reserved, so the built-in node type is used instead of the '
                 f"one from the package {package_name(cls)}. Rename the package's type."
             )
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

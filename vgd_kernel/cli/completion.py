@@ -150,6 +150,3 @@ def _fish(commands: list[_Command]) -> str:
             value = f" -x -a {quoted(choices)}" if choices else " -r -F" * (option.nargs != 0)
             lines.append(f"{start} {' '.join(names)}{value} -d {quoted(option.help or '')}")
     return "\n".join(lines)
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -29,6 +29,3 @@ def run(arguments: argparse.Namespace) -> int:
         else:
             say(difference)
     return 1 if found else 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -124,6 +124,3 @@ def _loads(name: str, load: Callable[[], object]) -> Check:
         detail = f"{type(error).__name__}: {error}. {known_remedy(error)}".removesuffix(". ")
         return Check("failed", name, detail)
     return Check("ok", name)
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -36,6 +36,3 @@ def run(arguments: argparse.Namespace) -> int:
     elif not arguments.output:
         print(svg)
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

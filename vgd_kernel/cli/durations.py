@@ -29,6 +29,3 @@ def finite_seconds(text: str) -> float:
             f"{text!r} is not a valid duration; expected a value such as 90s, 15m, 1h30m or 1d"
         )
     return value
-
-
-__all__ = ("days", "finite_seconds", "hours", "seconds")

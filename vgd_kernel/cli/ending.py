@@ -72,6 +72,3 @@ def _end(code: int) -> None:
         with contextlib.suppress(OSError):  # the reader went away, as in `vgd nodes | head -1`
             stream.flush()
     os._exit(code)
-
-
-__all__ = ("end_for_certain", "end_soon", "end_with", "leave_tasks")

@@ -35,9 +35,3 @@ def flow_file(name: str) -> Path | None:
     """Return the absolute path of a FILE argument; None for standard input or a pipe."""
     is_pipe = name == "-" or name.startswith(("/dev/", "/proc/"))
     return None if is_pipe else Path(name).parent.resolve() / Path(name).name
-
-
-__all__ = (
-    "flow_file",
-    "read_flow",
-)

@@ -53,6 +53,3 @@ def run(arguments: argparse.Namespace) -> int:
                     saved = client.save_flow(path, entries, client.flow(path)["revision"])
                 print_rows([saved], ("path", "revision"), as_json=arguments.json)
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

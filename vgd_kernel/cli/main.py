@@ -187,7 +187,5 @@ def _carry_out(arguments: argparse.Namespace) -> int:
     return code
 
 
-__all__ = ("main", "make_parser", "report", "subcommands")
-
 if __name__ == "__main__":
     sys.exit(main())

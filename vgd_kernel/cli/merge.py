@@ -52,6 +52,3 @@ def run(arguments: argparse.Namespace) -> int:
         told = json.dumps(conflict.to_json(), ensure_ascii=False) if arguments.json else conflict
         print(told, file=sys.stderr)
     return 1 if open_conflicts else 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -38,6 +38,3 @@ def run(arguments: argparse.Namespace) -> int:
     print()
     say(f'Next: cd {shlex.quote(str(folder))} && pip install -e ".[test]" && pytest && vgd publish')
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -55,6 +55,3 @@ def _show(registry: Registry, type_name: str, *, as_json: bool) -> int:
         shown = "" if default is UNDEFINED else f" (default {default!r})"
         print(f"  {name:<16} {schema.get('title', '')}{shown}")
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

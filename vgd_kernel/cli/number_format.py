@@ -27,6 +27,3 @@ def number_format(arguments: argparse.Namespace) -> Numbers:
     if arguments.numbers and not arguments.json:
         raise FlowError("--numbers applies only to JSON output. Add --json, or remove --numbers.")
     return "marked" if arguments.numbers == "marked" else "null"
-
-
-__all__ = ("add_number_format", "number_format")

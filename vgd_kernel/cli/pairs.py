@@ -33,6 +33,3 @@ def read_labels(labels: str | Mapping[str, str] | None) -> dict[str, str] | None
     if labels is None:
         return None
     return read_pairs([labels]) if isinstance(labels, str) else dict(labels)
-
-
-__all__ = ("read_labels", "read_pair", "read_pairs")

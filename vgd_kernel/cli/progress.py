@@ -79,6 +79,3 @@ def _bar(**options: Any) -> Any:
     in_notebook = auto.notebook_tqdm.__module__ == "tqdm.notebook"
     # None: only on a terminal; a kernel's output is none
     return auto.tqdm(**options, leave=False, disable=False if in_notebook else None)
-
-
-__all__ = ("SHOWN_AFTER_S", "Progress")

@@ -153,6 +153,3 @@ def _keep(wheel: Path, folder: Path) -> Path:
         return Path(shutil.copy(wheel, folder))
     except OSError as error:
         raise FlowError(f"Could not write the wheel to {folder}: {error.strerror}.") from None
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -131,8 +131,3 @@ def _cell(value: Any) -> str:
     if isinstance(value, Mapping):
         value = ",".join(f"{key}={item}" for key, item in value.items()) or "-"
     return visible(str(value))
-
-
-__all__ = (
-    "in_space", "print_rows", "save", "server", "space", "take_json", "take_space", "talking_to",
-)  # fmt: skip

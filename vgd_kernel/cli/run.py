@@ -251,6 +251,3 @@ async def _wait(flow_run: Run, stopped: asyncio.Event, arguments: argparse.Names
     finally:
         for end in ends:
             end.cancel()
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "Printer", "add_arguments", "parse_injection", "run")

@@ -129,6 +129,3 @@ def _status(arguments: argparse.Namespace) -> int:
     if error:
         say(f"vgd: error: {error}", error=True)
     return int(bool(error))
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "add_grants", "grants_of", "run")

@@ -50,6 +50,3 @@ def _ask(name: str) -> str:
     if sys.stdin.isatty():
         return getpass.getpass(f"{name}: ")
     return sys.stdin.readline().rstrip("\n")
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -75,6 +75,3 @@ def _standing(state: KeptState) -> str:
     if state.is_used():
         return "in use"
     return "moved or gone" if state.origin.path else "not known"
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

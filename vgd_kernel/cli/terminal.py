@@ -32,6 +32,3 @@ def visible(text: str, *, lines: bool = False) -> str:
 def say(text: object, *, error: bool = False) -> None:
     """Print a text of some lines, to standard error where it is no result."""
     print(visible(str(text), lines=True), file=sys.stderr if error else sys.stdout, flush=True)
-
-
-__all__ = ("say", "visible")

@@ -94,6 +94,3 @@ def junit(played: Mapping[str, CaseResults]) -> bytes:
                 failure.text = "\n".join(result.failures)
     ElementTree.indent(root)
     return bytes(ElementTree.tostring(root, encoding="utf-8", xml_declaration=True))
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "junit", "run")

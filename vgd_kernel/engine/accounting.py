@@ -125,6 +125,3 @@ def _account(load: Load, found: _Sum, total_s: float) -> FlowAccount:
         policy=load.limit.policy,
         full=load.full,
     )
-
-
-__all__ = ("FlowAccount", "account")

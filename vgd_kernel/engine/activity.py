@@ -166,6 +166,3 @@ async def _cancel(tasks: Mapping[asyncio.Task[None], Hashable], timeout_s: float
         return []
     _, left = await asyncio.wait(tasks, timeout=timeout_s)
     return [str(tasks[task]) for task in left]
-
-
-__all__ = ("Activity",)

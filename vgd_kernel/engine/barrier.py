@@ -185,6 +185,3 @@ def _answer(call: Callable[[], None]) -> None:
         call()
     except Exception:
         logger.exception("A callback failed after messages were handled")
-
-
-__all__ = ("LIMIT_S", "AfterHandled", "Barriers")

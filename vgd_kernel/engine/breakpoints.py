@@ -88,6 +88,3 @@ def _judged(evaluate: Callable[[], Any]) -> bool:
     except Exception:  # noqa: BLE001 - a condition over a message of another shape
         return False
     return result is not UNDEFINED and bool(result)
-
-
-__all__ = ("Breakpoint", "Held", "Language", "Place", "compile_condition")

@@ -75,6 +75,3 @@ class BurstEnd:
         else:
             self._burst = None
             self.announce()
-
-
-__all__ = ("TAIL", "BurstEnd")

@@ -147,6 +147,3 @@ class LoopClock:
             self._alarms[:] = [entry for entry in self._alarms if entry[2].call is not None]
             heapq.heapify(self._alarms)
             self._cancelled = 0
-
-
-__all__ = ("Clock", "LoopClock", "TimerHandle")

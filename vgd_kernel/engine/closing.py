@@ -95,6 +95,3 @@ def _limited(call: Closer, watch: Watch) -> Awaitable[None] | None:
 def _log_hanging(world: World, name: str, what: str) -> None:
     text = f"{name} did not finish {what} within {STOP_LIMIT_S:g} s of stopping and was abandoned"
     world.reports.log(None, "error", text)
-
-
-__all__ = ("STOP_LIMIT_S", "close_nodes", "close_some")

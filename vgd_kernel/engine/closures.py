@@ -118,17 +118,3 @@ def _templates() -> tuple[FunctionType, ...]:
 
 
 one_wire, forward, several_wires, many_wires, drop, routed, observed, deliver = _templates()
-
-__all__ = (
-    "become",
-    "deliver",
-    "drop",
-    "forward",
-    "many_wires",
-    "observed",
-    "one_wire",
-    "routed",
-    "several_wires",
-    "twin",
-    "with_cells",
-)

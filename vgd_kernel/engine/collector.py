@@ -137,12 +137,3 @@ class SparedCollector:
 
 collector = SparedCollector()
 """Of this process."""
-
-__all__ = (
-    "SWEEP_EACH",
-    "YOUNG_OBJECTS",
-    "SparedCollector",
-    "collector",
-    "give_back",
-    "without_collector",
-)

@@ -129,6 +129,3 @@ class CommittedStore(NamedStore):
                 "persistent state. Deploy the flow, or run it with a state file."
             )
         return {}
-
-
-__all__ = ("CommittedStore", "Save")

@@ -499,6 +499,3 @@ def _shown(value: Any, depth: int = 0) -> Any:
     if isinstance(value, (list, tuple)) and depth < 20:
         return [_shown(item, depth + 1) for item in value]
     return f"{value!s:.2000}"
-
-
-__all__ = ("Commons", "Cooperating", "Offer", "to_record")

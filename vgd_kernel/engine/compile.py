@@ -380,6 +380,3 @@ def _key(cls: type[Node], entry: Mapping[str, Any]) -> tuple[type[Node], bytes] 
         return cls, msgspec.msgpack.encode(data)  # as in JSON, but 1, 1.0 and true are different
     except (TypeError, ValueError, OverflowError, RecursionError):
         return None
-
-
-__all__ = ("NodePlan", "Plan", "compile_flow", "is_stale", "patch_plan")

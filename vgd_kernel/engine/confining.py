@@ -17,6 +17,3 @@ def asked_policy(plan: Plan, platform: Policy = TRUSTED) -> Policy:
             if config.scope == "flow":
                 policy = policy.stricter(config.policy(platform))
     return policy
-
-
-__all__ = ("asked_policy",)

@@ -355,6 +355,3 @@ def _bad_key(key: Any) -> ExpressionError:
         f"Invalid context key {key!r}: expected a non-empty property path such as count or "
         "last.value."
     )
-
-
-__all__ = ("Borrower", "NamedStore", "ScopeStore", "UnlistedValues")

@@ -303,6 +303,3 @@ class Contexts:
                 for scope in tuple(store.mirrors):
                     store.synchronize(scope)
                 await store.backend.flush()
-
-
-__all__ = ("GLOBAL", "MEMORY", "Contexts")

@@ -18,6 +18,3 @@ class NodeCounters:
     received: int
     sent: tuple[int, ...]
     errors: int
-
-
-__all__ = ("NodeCounters",)

@@ -482,6 +482,3 @@ def _id_of(msg: Mapping[str, Any]) -> str:
 def _is_request(msg: Message) -> bool:
     """Tell whether a message has an open HTTP request, which ends with the process."""
     return isinstance(msg.get("res"), HttpResponse)
-
-
-__all__ = ("DEAD_LETTERS", "PENDING", "RECEIPTS", "Custody")

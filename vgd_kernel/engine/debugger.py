@@ -10,7 +10,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Mapping
 
-from vgd_kernel.engine.breakpoints import Breakpoint, Held, Language, Place, compile_condition
+from vgd_kernel.engine.breakpoints import Breakpoint, Held, Place, compile_condition
 from vgd_kernel.engine.clock import Clock
 from vgd_kernel.engine.hooks import Hooks
 from vgd_kernel.engine.ports import Inbox
@@ -20,6 +20,7 @@ from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.timers import Soon
 from vgd_kernel.model.errors import ExpressionError, UnknownNodeError
 from vgd_kernel.model.events import BreakpointHit
+from vgd_kernel.model.expressions import Language
 from vgd_kernel.model.hooks import ReceiveEvent, SendEvent
 from vgd_kernel.model.message import Message, clone
 
@@ -236,6 +237,3 @@ class Debugger:
             self._reports.tell(told)
             if hit.pause_all:
                 self.pause()
-
-
-__all__ = ("Debugger",)

@@ -130,6 +130,3 @@ class Deployer:
             left_out = problem.code == "config" and problem.node not in world.nodes
             if left_out and problem.severity == "error" and problem not in known:
                 world.reports.problem(problem)
-
-
-__all__ = ("Deployer", "PlannedDeployment")

@@ -240,6 +240,3 @@ def _is_wired_anew(id: str, before: Plan, plan: Plan) -> bool:
     """Tell whether the outputs of a node lead elsewhere than before."""
     old, new = before.nodes.get(id), plan.nodes.get(id)
     return old is None or new is None or old.wires != new.wires or old.dead_ends != new.dead_ends
-
-
-__all__ = ("Change", "Deployed", "deploy", "plan_change", "with_known")

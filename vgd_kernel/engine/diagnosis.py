@@ -101,6 +101,3 @@ def _reached(
                 seen.add(target)
                 ordered.append(target)
     return ordered
-
-
-__all__ = ("IsEnd", "faults", "left_out", "obstacle")

@@ -204,6 +204,3 @@ def _connected(old: Entries, new: Entries, ids: Iterable[str]) -> list[str]:
             found[id] = None
             pending.extend(neighbours.get(id, ()))
     return list(found)
-
-
-__all__ = ("DeployKind", "Differences", "differences")

@@ -96,6 +96,3 @@ def _not_a_message(value: Any) -> str:
         f"Cannot send a value of type {type(value).__name__}. Return a message (a dict such as "
         "{'payload': value}), None, or a list with one entry per output."
     )
-
-
-__all__ = ("Emit", "make_emit")

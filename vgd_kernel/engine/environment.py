@@ -279,6 +279,3 @@ def _mentions(values: Iterable[Any]) -> bool:
         elif kind is list and value and _mentions(value):
             return True
     return False
-
-
-__all__ = ("Environment", "Scope")

@@ -30,6 +30,3 @@ def _line(error: BaseException) -> str:
         if frame.f_code.co_filename.startswith(CODE)
     ]
     return f" (line {lines[-1]})" if lines else ""
-
-
-__all__ = ("error_text",)

@@ -598,6 +598,3 @@ def _refuse_relative_paths() -> None:
             )
 
     sys.addaudithook(audit)
-
-
-__all__ = ("ANY_ACCESS", "APPENDING", "READING", "RunFolder", "exists", "load_portable", "outside")

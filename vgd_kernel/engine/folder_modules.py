@@ -346,6 +346,3 @@ def refresh_shared(folder: Path) -> None:
     for name in files if edited else ():
         del sys.modules[name]
     importlib.invalidate_caches()
-
-
-__all__ = ("FolderModules", "refresh_shared")

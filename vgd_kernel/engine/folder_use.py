@@ -186,6 +186,3 @@ def _may_be_written(needed: Input, plan: Plan) -> bool:
 
 def _settings(entry: Entry) -> Iterator[Any]:
     return (value for key, value in entry.items() if key not in ("id", "type", "z", "name", "info"))
-
-
-__all__ = ("FolderUse",)

@@ -246,6 +246,3 @@ def _in_the_way(node: RunningNode, msgids: set[str], others: list[Outcome]) -> O
         or getattr(node.plan.config, "defers_done", False)
     )
     return next((other for other in others if not waits or other.msgids & msgids), None)
-
-
-__all__ = ("GraphSteps", "Outcome", "StepError")

@@ -227,6 +227,3 @@ def _is_host(name: str) -> bool:
         return ipaddress.IPv6Address(name).scope_id is None
     except ValueError:
         return False
-
-
-__all__ = ("OUTPUT_FOLDER", "PolicyGuard", "SandboxSite", "check_host", "guard_for")

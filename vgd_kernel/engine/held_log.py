@@ -103,6 +103,3 @@ def _digest(mark: Any) -> int:
 
 def _key(number: int) -> str:
     return f"{number:012x}"
-
-
-__all__ = ("HeldLog", "pieces_of")

@@ -80,6 +80,3 @@ def _middle_s(bucket: int) -> float:
     shift = max(0, bucket // _STEPS - 1)
     low = (bucket - shift * _STEPS) << shift
     return (low + (1 << shift) / 2) / 1e9
-
-
-__all__ = ("Histogram",)

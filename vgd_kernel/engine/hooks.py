@@ -163,6 +163,3 @@ def _takes_done(hook: Hook) -> bool:
     positional = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
     needed = [p for p in parameters if p.kind in positional and p.default is p.empty]
     return len(needed) == 2
-
-
-__all__ = ("Hooks",)

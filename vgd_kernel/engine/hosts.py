@@ -303,6 +303,3 @@ class Hosts:
         task = self._world.activity.spawn(work, owner="the community node host")
         if task is not None:  # a task that is cancelled before its first step leaves its work open
             task.add_done_callback(lambda task: work.close())
-
-
-__all__ = ("Hosts",)

@@ -62,6 +62,3 @@ def _function_imports(config: Node) -> Iterator[str]:
         for name in function.__code__.co_names:
             module = inspect.getmodule(function.__globals__.get(name))
             yield (module.__name__ if module else name).partition(".")[0]
-
-
-__all__ = ("check_outsider", "open_installation")

@@ -203,6 +203,3 @@ def _facts(node: RunningNode) -> HookNode:
 
 def _nothing() -> None:
     """Go on with nothing."""
-
-
-__all__ = ("Interception",)

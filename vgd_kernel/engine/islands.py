@@ -218,6 +218,3 @@ def _tab(plan: Plan, node: NodePlan) -> str:
 
 def _name(node: NodePlan) -> str:
     return name_and_type(display_name(node.id, node.name, node.type), node.type)
-
-
-__all__ = ("FILE_TYPES", "Islands", "Promises", "TabEngine", "find_islands")

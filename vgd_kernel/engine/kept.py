@@ -78,6 +78,3 @@ def _part(value: Any, step: str | int) -> Any:
         raise FlowError(
             f"{step!r} is not a valid key or index for this {type(value).__name__}."
         ) from None
-
-
-__all__ = ("MOST_BYTES", "MOST_VALUES", "KeptValues", "Path", "part_at")

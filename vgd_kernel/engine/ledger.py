@@ -374,16 +374,3 @@ def to_snapshot(values: Mapping[Key, Any]) -> dict[str, Any]:
     if logs:
         snapshot["logs"] = {name: pieces_of(log) for name, log in logs.items()}
     return snapshot
-
-
-__all__ = (
-    "ENTRIES",
-    "LOGS",
-    "MOST_BYTES",
-    "STATES",
-    "Keeper",
-    "Key",
-    "Ledger",
-    "OversizeError",
-    "to_snapshot",
-)

@@ -226,6 +226,3 @@ class Limits:
             "set a policy in the tab's vgd.queue."
         )
         self._give_up(node, QueueFullError(text), last)
-
-
-__all__ = ("NEVER", "Limits")

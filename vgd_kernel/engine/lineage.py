@@ -158,6 +158,3 @@ class Lineage:
             found.append(Ancestor(msgid, node.id if node is not None else "", parent))
             msgid = parent
         return tuple(found)
-
-
-__all__ = ("Ancestor", "Lineage", "handling")

@@ -99,6 +99,3 @@ def catches_may_return(plan: Plan) -> bool:
         reached |= fresh
         ahead += fresh
     return False
-
-
-__all__ = ("LINK_IN", "Answer", "Links", "catches_may_return")

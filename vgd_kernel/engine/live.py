@@ -156,6 +156,3 @@ def _node(counters: NodeCounters, status: StatusChanged | None) -> dict[str, Any
         "errors": counters.errors,
         "status": shown,
     }
-
-
-__all__ = ("FRAMES_PER_SECOND", "MAX_EVENTS", "MAX_LOGS", "LiveFrames")

@@ -173,6 +173,3 @@ class Load:
                 call(room)
             except Exception:
                 logger.exception("A source failed while handling a queue notification")
-
-
-__all__ = ("Concerns", "Load")

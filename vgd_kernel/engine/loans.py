@@ -140,6 +140,3 @@ def _is_shared(store: NamedStore) -> bool:
     """Tell whether others see or write a store, so that Node.js returns each value at once."""
     is_watched = store.backend is not None and store.backend.refresh is not None
     return is_watched or isinstance(store, CommittedStore)
-
-
-__all__ = ("Loans",)

@@ -142,6 +142,3 @@ def _row(
         "buckets": buckets,
         "sum_s": samples.times.sum_s - times.sum_s,
     }
-
-
-__all__ = ("Meter",)

@@ -174,6 +174,3 @@ class Metrics:
             ends = (self._nodes[id].samples or _NONE for id in wires)
             mean = next((end.mean_bytes for end in ends if end.sized), 0.0)
             yield PortMetrics(wires, sent, (sent - earlier) / seconds, int(sent * mean))
-
-
-__all__ = ("RATE_OVER_S", "Metrics", "NodeMetrics", "PortMetrics")

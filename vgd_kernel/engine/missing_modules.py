@@ -75,6 +75,3 @@ def _is_installed(module: str) -> bool:
         return find_spec(module) is not None
     except ValueError:  # it was imported without a spec
         return True
-
-
-__all__ = ("MissingModules",)

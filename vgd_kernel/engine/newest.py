@@ -47,6 +47,3 @@ class Newest(Generic[ItemT]):
             self._bytes > self._most_bytes and len(self._items) > 1
         ):
             self._bytes -= self._items.popleft()[1]
-
-
-__all__ = ("MOST_BYTES", "Newest")

@@ -485,6 +485,3 @@ def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:
 def _place(node: NodePlan, axis: str) -> float:
     place = node.entry.get(axis)
     return place if isinstance(place, int | float) else 0
-
-
-__all__ = ("NodeContext", "senders", "steps_before")

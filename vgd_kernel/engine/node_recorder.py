@@ -391,17 +391,3 @@ def _beginning(value: Any, depth: int) -> Any:
     if library == "numpy" and shape:
         return value[tuple(slice(int(_SAMPLE_CELLS ** (1 / len(shape)))) for _ in shape)].copy()
     return f"<{type(value).__name__}>"
-
-
-__all__ = (
-    "MAX_MESSAGES",
-    "MAX_TEXTS",
-    "SAMPLE_MESSAGES",
-    "SMALL_BYTES",
-    "Failure",
-    "NodeRecord",
-    "NodeRecorder",
-    "RunRecord",
-    "Sample",
-    "shortened",
-)

@@ -149,6 +149,3 @@ def _is_plain(node: NodePlan) -> bool:
     """Tell whether what a node does comes from its message alone, and concerns nothing else."""
     config = node.config
     return config is not None and getattr(config, "sees_only_message", config.spec.passes_through)
-
-
-__all__ = ("Order",)

@@ -133,6 +133,3 @@ class PartIds:
 
 def _is_many(result: Any) -> bool:
     return isinstance(result, Iterable) and not isinstance(result, (str, bytes))
-
-
-__all__ = ("PartIds",)

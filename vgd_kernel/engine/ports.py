@@ -254,6 +254,3 @@ class Port:
         if len(self.inboxes) == 1 and self.inboxes[0].cell is self._target:
             self._become(_FORWARD)
         return self.send
-
-
-__all__ = ("Inbox", "Outgoing", "Port", "PortObserver", "Route", "Target")

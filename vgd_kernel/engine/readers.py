@@ -39,6 +39,3 @@ class Readers:
                 return False
         self._known |= dict.fromkeys(found, True)
         return True
-
-
-__all__ = ("Readers",)

@@ -212,6 +212,3 @@ def _only_sends(node: RunningNode) -> bool:
 
 def _sent(node: RunningNode) -> int:
     return sum(node.sent)
-
-
-__all__ = ("GRACE_S", "Readiness", "is_source")

@@ -230,6 +230,3 @@ def _equal(one: Any, other: Any) -> bool:
         return bool(one == other)
     except Exception:  # noqa: BLE001 - `==` of foreign types may raise anything
         return False
-
-
-__all__ = ("MOST_ON_THE_WAY", "Recorder", "is_source")

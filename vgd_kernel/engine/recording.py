@@ -238,6 +238,3 @@ def _own(msg: Message) -> Message:
     kept.pop("_msgid", None)
     found: Message = to_jsonable(kept, numbers="marked")
     return found
-
-
-__all__ = ("VERSION", "Delivery", "Moment", "Origin", "Recording")

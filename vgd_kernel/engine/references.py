@@ -76,6 +76,3 @@ def names_in(entry: Mapping[str, Any]) -> Iterator[str]:
             value = value[0]
         if value.__class__ is str and key not in _NO_REFERENCE:
             yield value
-
-
-__all__ = ("Entries", "References", "names_in", "other_entries")

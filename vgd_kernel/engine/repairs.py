@@ -142,6 +142,3 @@ class Repairs:
         if timer is not None and ease is not None:
             timer.cancel()
             ease()
-
-
-__all__ = ("Repairs",)

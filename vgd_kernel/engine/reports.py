@@ -216,6 +216,3 @@ def _details(error: str | BaseException) -> dict[str, Any]:
         if hasattr(error, "cause"):
             details["cause"] = error.cause
     return details
-
-
-__all__ = ("Observer", "OnError", "OnFailure", "Reports")

@@ -274,6 +274,3 @@ class Receipts:
             handler: Any = hearer.handler
             if handler is not None and (is_end or error is not None):
                 handler(Receipt(node.id, msg, error))
-
-
-__all__ = ("MOST_CATCHES", "Routing")

@@ -862,6 +862,3 @@ async def start(
 def new_ids(rng: random.Random) -> Iterator[str]:
     """Return endless ids of 16 hex digits, as in Node-RED; the same ones for the same seed."""
     return chain.from_iterable(iter(lambda: rng.randbytes(8 * _BATCH).hex(" ", 8).split(" "), None))
-
-
-__all__ = ("Run", "RunOptions", "start")

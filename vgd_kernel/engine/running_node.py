@@ -235,6 +235,3 @@ class DeadEnd(Inbox):
     def target(self) -> Target:
         """The same as `deliver`."""
         return self._refuse
-
-
-__all__ = ("LISTENERS", "Nodes", "OutputTap", "RunningNode", "Tap")

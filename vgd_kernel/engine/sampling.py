@@ -146,6 +146,3 @@ class Sampler:
             if size >= 0:
                 samples.sized += 1
                 samples.bytes += size
-
-
-__all__ = ("INTERVAL_S", "Sampler", "Samples")

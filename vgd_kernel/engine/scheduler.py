@@ -410,6 +410,3 @@ class Scheduler:
                 self.busy_s += now - began
                 return
             before = now
-
-
-__all__ = ("Bounds", "Fail", "Scheduler")

@@ -59,6 +59,3 @@ def _own_bytes(value: Any) -> int:
 
 def _sample(items: Any) -> Any:
     return items if len(items) <= _SAMPLE else items[:: -(-len(items) // _SAMPLE)]
-
-
-__all__ = ("LOOKED_AT", "estimated_bytes")

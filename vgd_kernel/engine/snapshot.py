@@ -92,6 +92,3 @@ def is_plain(value: Any, inside: tuple[int, ...] = ()) -> bool:
     if isinstance(value, dict):
         return all(isinstance(k, str) and is_plain(v, inside) for k, v in value.items())
     return all(is_plain(item, inside) for item in value)
-
-
-__all__ = ("HELD", "fingerprint", "is_plain", "make_snapshot")

@@ -475,6 +475,3 @@ def subflow_status(instance: Context) -> Callable[[Message], None]:
         instance.status(**status_arguments(shown))
 
     return receive
-
-
-__all__ = ("Starter",)

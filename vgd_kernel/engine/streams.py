@@ -90,6 +90,3 @@ class Stream:
     def call(self) -> None:
         """Queue the next messages; called in the queue's order."""
         self._queue_next(self)
-
-
-__all__ = ("Stream",)

@@ -114,6 +114,3 @@ class Tally:
             if port < len(source.ports):
                 received += source.ports[port].sent_since_wired
         return NodeCounters(received, node.sent, node.errors)
-
-
-__all__ = ("LOOKS_A_ROUND", "Tally")

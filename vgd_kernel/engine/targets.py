@@ -295,15 +295,3 @@ def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Tar
             waiting.append(msg)
 
     return take
-
-
-__all__ = (
-    "asynchronous",
-    "completing",
-    "ignore",
-    "in_turns",
-    "is_asynchronous",
-    "owned",
-    "pipelined",
-    "tapped",
-)

@@ -322,6 +322,3 @@ class Interval:
         if not self._line and self._alarm is not None:
             self._alarm.cancel()
             self._alarm = None
-
-
-__all__ = ("NodeTimer", "Soon", "Timers", "run_timer")

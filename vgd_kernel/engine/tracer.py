@@ -300,6 +300,3 @@ def _remember(newest: dict[Any, Any], key: Any, value: Any) -> None:
     newest[key] = value
     if len(newest) > MOST_REMEMBERED:
         del newest[next(iter(newest))]
-
-
-__all__ = ("AWAKE_S", "FOLLOWED_PER_S", "KEPT_SPANS", "Tracer", "current_trace")

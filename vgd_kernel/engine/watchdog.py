@@ -210,5 +210,3 @@ class _Watchdog:
 
 
 _watchdog = _Watchdog()
-
-__all__ = ("Interrupted", "Watch")

@@ -98,6 +98,3 @@ class World:
     commons: Commons = field(default_factory=Commons)
     witnesses: dict[str, Witness] = field(default_factory=dict)
     hooks_read_payloads: Callable[[], bool] = bool
-
-
-__all__ = ("Closer", "World")

@@ -39,6 +39,3 @@ def load_addresses_later() -> None:
     """Let the package be loaded when it is used; call this before jsonschema is imported."""
     if _NAME not in sys.modules and find_spec(_NAME):  # an older jsonschema comes without it
         sys.modules[_NAME] = _Later(_NAME)
-
-
-__all__ = ("load_addresses_later",)

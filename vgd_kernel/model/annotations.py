@@ -66,6 +66,3 @@ def _joined(found: Iterable[tuple[str, ...]]) -> tuple[str, ...]:
     """Return all names once; none when one of the types is unknown."""
     all_of = tuple(found)
     return tuple(dict.fromkeys(name for names in all_of for name in names)) if all(all_of) else ()
-
-
-__all__ = ("annotated_types", "sent_types")

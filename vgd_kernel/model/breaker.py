@@ -93,6 +93,3 @@ class Breaker:
     def reset(self) -> None:
         """Close the circuit."""
         self.failures, self.until_s = 0, None
-
-
-__all__ = ("Breaker", "Permit", "Policy")

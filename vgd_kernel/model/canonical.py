@@ -37,6 +37,3 @@ def canonical_rank(key: str) -> int:
     if key in _FIRST:
         return _FIRST.index(key)
     return len(_FIRST) + 1 + (_LAST.index(key) if key in _LAST else -1)
-
-
-__all__ = ("canonical_entry", "canonical_number", "canonical_rank")

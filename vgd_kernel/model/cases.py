@@ -284,17 +284,3 @@ def _problem(tab: str, field: str, seen: str, expected: str) -> Problem:
         action="Fix the test case.",
         code="bad-test",
     )
-
-
-__all__ = (
-    "ALWAYS_IGNORED",
-    "Expected",
-    "FlowCase",
-    "Given",
-    "Mode",
-    "add_case",
-    "cases_of",
-    "check_cases",
-    "find_node",
-    "parse_case",
-)

@@ -214,6 +214,3 @@ def _read(body: Iterable[ast.stmt], sure: set[str], reads: set[str]) -> set[str]
                 reads |= _used(statement) - sure
                 sure = sure | _stored(statement)
     return sure
-
-
-__all__ = ("CHANGERS", "CellNames", "Definition", "names_of")

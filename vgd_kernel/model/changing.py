@@ -31,5 +31,3 @@ changing = Changing()
 
 One for all documents, since changes are short; a document with one of its own could not be pickled.
 """
-
-__all__ = ("Changing", "changing")

@@ -118,6 +118,3 @@ class Circuits:
             breaker.trip(self._now())
         else:
             breaker.reset()
-
-
-__all__ = ("BY_ORDER", "LIST", "MOST_TARGETS", "SWITCH", "Attempt", "CircuitOpenError", "Circuits")

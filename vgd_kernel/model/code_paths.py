@@ -91,6 +91,3 @@ def command_paths(line: str) -> Iterator[tuple[str, Access]]:
 def quoted_paths(code: str) -> Iterator[tuple[str, Access]]:
     """Yield the string literals of JavaScript or SQL that may be paths."""
     return ((text, "read") for _, text in _STRING.findall(code) if _PATH.fullmatch(text))
-
-
-__all__ = ("PythonPaths", "command_paths", "database_access", "python_paths", "quoted_paths")

@@ -141,6 +141,3 @@ def _without(msg: Any, ignored: Iterable[str]) -> Any:
         with contextlib.suppress(ExpressionError):  # it leads nowhere in this message
             paths.delete(kept, path)
     return kept
-
-
-__all__ = ("LONGEST", "MOST", "compare", "differences", "shown")

@@ -53,6 +53,3 @@ def config_problems(
             )
         )
     return found
-
-
-__all__ = ("DOUBT", "config_problems")

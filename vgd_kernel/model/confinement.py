@@ -303,25 +303,3 @@ class Sandboxes(Protocol):
             readable: Paths of files and folders that it may read.
             writable: Paths of those that it may change.
         """
-
-
-__all__ = (
-    "FOLDER",
-    "LEVELS",
-    "LEVEL_TEXTS",
-    "OUTPUT",
-    "SANDBOX_TYPE",
-    "TRUSTED",
-    "CodeError",
-    "ConfinedPlace",
-    "Level",
-    "NodeCode",
-    "Overstep",
-    "Policy",
-    "SandboxError",
-    "Sandboxes",
-    "how_to_grant",
-    "listed",
-    "policy_of",
-    "sandbox_field",
-)

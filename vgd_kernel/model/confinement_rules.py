@@ -214,21 +214,3 @@ def refused_nodes(
                 yield Problem(
                     "error", entry["id"], entry["type"], "", seen, expected, mark[2:] + action
                 )
-
-
-__all__ = (
-    "ALWAYS",
-    "KINDS",
-    "WITH_FIELD",
-    "address_of",
-    "allowed_as",
-    "allows_class",
-    "is_allowed",
-    "is_declared",
-    "kinds_of",
-    "overstep_of",
-    "refusals",
-    "refuse_overstep",
-    "refused_nodes",
-    "refused_reach",
-)

@@ -255,14 +255,3 @@ class Context(Cooperation, Protocol):
         Raises:
             PlatformError: The service is not available in this run.
         """
-
-
-__all__ = (
-    "DEFAULT_STORE",
-    "Context",
-    "ContextStore",
-    "Emitted",
-    "Scope",
-    "Send",
-    "Timer",
-)

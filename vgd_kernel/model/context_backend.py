@@ -45,6 +45,3 @@ class ContextBackend(Protocol):
 
     async def flush(self) -> bool:
         """Write all that changed so far; False when it could not be written."""
-
-
-__all__ = ("ContextBackend", "ScopeId")

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any, Protocol
 
 from vgd_kernel.model.context_backend import ScopeId
-from vgd_kernel.model.paths import Path
+from vgd_kernel.model.path_parser import Path
 
 
 class Mirror(Protocol):
@@ -69,6 +69,3 @@ def is_large_in_engine(scope: Any, key: str, store_name: str) -> bool:
         return False
     store, id = scope.locate(store_name, 0)
     return id in store.mirrors and store.mirrors[id].is_large(key) and key not in scope.seed
-
-
-__all__ = ("Mirror", "MirroredScope", "MirroredStore", "is_large_in_engine")

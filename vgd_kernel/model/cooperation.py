@@ -149,6 +149,3 @@ class Cooperation(Protocol):
         Args:
             is_end: Tells by the entry of a node whether the messages are meant for it.
         """
-
-
-__all__ = ("Cooperation", "Places")

@@ -112,6 +112,3 @@ def _list_copier(value: list[Any], kinds: set[type], seen: set[int]) -> Copier:
         return copied
 
     return copier
-
-
-__all__ = ("Copier", "clones", "copier")

@@ -70,6 +70,3 @@ class NodeWithCredentials(Node):
             if kind == "password":
                 conceal(self._credentials[name])
         return self
-
-
-__all__ = ("Credentials", "NodeWithCredentials")

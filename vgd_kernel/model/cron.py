@@ -214,6 +214,3 @@ def _error(text: str, seen: str, expected: str) -> ExpressionError:
     return ExpressionError(
         f"Invalid cron expression {text!r}: {seen}; expected {expected}. Correct the expression."
     )
-
-
-__all__ = ("MOST_YEARS", "WORDS", "Cron", "read_cron")

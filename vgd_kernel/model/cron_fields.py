@@ -158,19 +158,3 @@ def read_days(field: Field, items: list[str]) -> Days:
         weekdays=frozenset(plain if field is not DAY else ()), nth=frozenset(nth),
         last=frozenset(last), last_day="L" in names, last_weekday="LW" in names,
     )  # fmt: skip
-
-
-__all__ = (
-    "DAY",
-    "HOUR",
-    "MINUTE",
-    "MONTH",
-    "SECOND",
-    "WEEKDAY",
-    "WEEKDAY_OF_NODE_RED",
-    "YEAR",
-    "Days",
-    "Field",
-    "read_days",
-    "read_numbers",
-)

@@ -92,6 +92,3 @@ def _change(begin: float, end: float, zone: tzinfo | None) -> int | None:
         else:
             last = middle
     return last
-
-
-__all__ = ("next_time",)

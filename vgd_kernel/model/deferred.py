@@ -64,6 +64,3 @@ def is_deferred(value: Any) -> bool:
 def computed(msg: Message) -> Message:
     """Return a message whose payload is not deferred; blocks while it is computed."""
     return {**msg, "payload": msg["payload"].compute()} if is_deferred(msg.get("payload")) else msg
-
-
-__all__ = ("NOT_STORED", "Deferred", "computed", "is_deferred")

@@ -208,6 +208,3 @@ def _text(text: str) -> str:
 
 def _number(value: float) -> str:
     return f"{value:.1f}".rstrip("0").rstrip(".")
-
-
-__all__ = ("NODE_HEIGHT", "draw")

@@ -37,6 +37,3 @@ class ErrorValue(dict[str, Any]):
         copied = ErrorValue("")
         copied.update(self)
         return copied
-
-
-__all__ = ("ErrorValue",)

@@ -230,18 +230,3 @@ def to_records(event: Event, *, numbers: Numbers = "null") -> list[dict[str, Any
         name = display_name(event.node, event.name, "debug")
         lost = LogRecord("error", event.node, str(error), msgid, event.time_s, name=name)
         return [event.to_json(numbers=numbers), lost.to_json()]
-
-
-__all__ = (
-    "BreakpointHit",
-    "DebugMessage",
-    "Displayed",
-    "Event",
-    "LogLevel",
-    "LogRecord",
-    "Origin",
-    "StatusChanged",
-    "StatusFill",
-    "StatusShape",
-    "to_records",
-)

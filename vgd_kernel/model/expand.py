@@ -294,15 +294,3 @@ def bad_instance(entry: Mapping[str, Any], id: str, *, known: bool) -> Problem:
         ),
         code="config" if known else "unknown-type",
     )
-
-
-__all__ = (
-    "LISTENERS",
-    "STATUS_TYPE",
-    "SUBFLOW_PREFIX",
-    "Container",
-    "Expanded",
-    "bad_instance",
-    "environment_pairs",
-    "expand",
-)

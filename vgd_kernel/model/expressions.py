@@ -72,6 +72,3 @@ def _property(value: Any, name: str) -> Any:
     if isinstance(value, Mapping) and name in value:
         return value[name]
     return getattr(value, name)
-
-
-__all__ = ("Language", "compile_expression")

@@ -90,6 +90,3 @@ def summarize(faults: Sequence[Fault]) -> str:
         return "".join(map(str, faults))
     more = "1 more node is" if len(faults) == 2 else f"{len(faults) - 1} more nodes are"
     return f"{faults[0]} {more} affected."
-
-
-__all__ = ("SOURCES_S", "START_LIMIT_S", "Fault", "FaultKind", "failures", "shown", "summarize")

@@ -169,21 +169,3 @@ class Item(BaseModel):
         """Write only what is there: an absent key and null are different to Node-RED."""
         dumped = cast("dict[str, Any]", handler(self))
         return {key: value for key, value in dumped.items() if value is not None}
-
-
-__all__ = (
-    "AnyChoice",
-    "CheckBox",
-    "Flag",
-    "Item",
-    "NumberText",
-    "PathText",
-    "Text",
-    "check_input",
-    "checked",
-    "doubt",
-    "field",
-    "has_environment",
-    "number",
-    "tolerant",
-)

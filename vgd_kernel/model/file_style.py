@@ -217,6 +217,3 @@ def _value_text(value: Any, gaps: _Gaps) -> str:
 
 def _joined(start: str, items: list[str], end: str, gaps: _Gaps) -> str:
     return start + gaps.open + gaps.comma.join(items) + gaps.close + end if items else start + end
-
-
-__all__ = ("FileStyle",)

@@ -378,14 +378,3 @@ def strings_in(value: Any) -> Iterator[str]:
     elif isinstance(value, (dict, list, tuple)):
         for item in value.values() if isinstance(value, dict) else value:
             yield from strings_in(item)
-
-
-__all__ = (
-    "Change",
-    "Entry",
-    "FlowDocument",
-    "Observer",
-    "check_entries",
-    "parse_entries",
-    "strings_in",
-)

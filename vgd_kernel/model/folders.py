@@ -186,17 +186,3 @@ def inputs_named(*names: str, access: Access = "read") -> list[Input]:
     """Return the inputs for the values of path fields, without empty ones and URLs."""
     paths = (name.strip() for name in names if "://" not in name)
     return [Input(path, access=access) for path in paths if path]
-
-
-__all__ = (
-    "NO_FOLDER",
-    "Access",
-    "FlowFolder",
-    "Input",
-    "absolute_file",
-    "current",
-    "file_locator",
-    "folder_of",
-    "inputs_named",
-    "own_file",
-)

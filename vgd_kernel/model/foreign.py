@@ -29,6 +29,3 @@ def foreign_format(data: Any) -> tuple[str, str] | None:
     if isinstance(inner, dict) and {"nodes", "edges"} <= inner.keys():
         return "a Langflow flow", _REBUILD
     return next(((name, todo) for name, keys, todo in _FORMATS if keys <= data.keys()), None)
-
-
-__all__ = ("foreign_format",)

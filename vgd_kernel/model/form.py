@@ -133,6 +133,3 @@ def _write(properties: dict[str, Any], name: str, given: Hint) -> None:
     rest = {key: value for key, value in given.items() if key not in ("title", "description")}
     if rest:
         declared["x-vgd"] = {**declared.get("x-vgd", {}), **rest}
-
-
-__all__ = ("Browse", "Form", "Hint", "apply_form", "hint")

@@ -330,6 +330,3 @@ def _key(units: Sequence[_Unit], number: int) -> str:
     name = units[number].name
     same = sum(unit.name == name for unit in units[:number])
     return f"{name} {same + 1}" if same else name
-
-
-__all__ = ("BEGIN", "END", "HIDDEN", "PARAMETERS", "SHOWN", "flow_of")

@@ -356,6 +356,3 @@ def _field(parameter: inspect.Parameter, hint: Any, description: str | None) -> 
         hint = default.__class__
     title = parameter.name.replace("_", " ").capitalize()
     return hint, Field(default=default, title=title, description=description)
-
-
-__all__ = ("ARGUMENTS", "CONTEXT", "MESSAGE", "FunctionNode", "Made", "function_node")

@@ -240,12 +240,3 @@ def _check_tabs(document: FlowDocument) -> Iterator[Problem]:
             action="Add the tab, or move the node to an existing one.",
             code="missing-tab",
         )
-
-
-__all__ = (
-    "REST_RUNS",
-    "check",
-    "missing_target",
-    "refuse",
-    "unknown_type",
-)

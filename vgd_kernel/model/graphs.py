@@ -71,5 +71,3 @@ def cut_graphs(flow: Expanded, registry: Registry | None = None) -> Expanded:
 
 
 keep_moved_names(__name__)
-
-__all__ = ("DONE", "GraphShape", "StepReports", "cut_graphs")

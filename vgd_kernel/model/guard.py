@@ -111,6 +111,3 @@ def host_of(url: str) -> tuple[str, int]:
 def hosts_named(*urls: str) -> list[tuple[str, int]]:
     """Return the hosts for a `Reach`, without those that a template or a message completes."""
     return [(host, port) for host, port in map(host_of, urls) if host and port and "{" not in host]
-
-
-__all__ = ("NO_GUARD", "Guard", "Reach", "guard_of", "host_of", "hosts_named")

@@ -264,18 +264,3 @@ class GuestTypes(Protocol):
         Raises:
             VgdError: That fails, or is not allowed.
         """
-
-
-__all__ = (
-    "EndsWhenIdle",
-    "Guest",
-    "GuestTypes",
-    "Host",
-    "Interest",
-    "LentContexts",
-    "NodeRedDemand",
-    "Origin",
-    "RunView",
-    "StandingPackages",
-    "Watching",
-)

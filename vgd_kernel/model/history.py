@@ -72,6 +72,3 @@ def history_limits(entries: Iterable[Mapping[str, Any]]) -> HistoryLimits:
         runs=min(tab.runs for tab in tabs),
         max_mb=min(tab.max_mb for tab in tabs),
     )
-
-
-__all__ = ("HistoryLimits", "history_limits", "history_setting", "read_limits")

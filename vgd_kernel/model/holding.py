@@ -110,15 +110,3 @@ def loss_in(piece: Any) -> str:
         f"{what} could not be stored and is lost unless its source sends it again: "
         f"{piece[_UNSAVED]}"
     )
-
-
-__all__ = (
-    "Backlog",
-    "Deliveries",
-    "Release",
-    "derived_id",
-    "group_in",
-    "loss_in",
-    "message_in",
-    "placeholder",
-)

@@ -303,6 +303,3 @@ def _steps(nodes: Iterable[Entry], document: FlowDocument) -> dict[str, list[tup
 
 def _readable(entry: Entry) -> str:
     return str(entry.get("name") or entry.get("label") or entry["id"]).strip()
-
-
-__all__ = ("MAIN", "Homes", "is_answering", "is_node", "texts_of", "with_ends_marked")

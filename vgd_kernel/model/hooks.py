@@ -165,19 +165,3 @@ def installed_hooks() -> tuple[Callable[[HookRegistry], None], ...]:
                 "or uninstall the package."
             ) from error
     return tuple(found)
-
-
-__all__ = (
-    "GROUP",
-    "HOOKS",
-    "CompleteEvent",
-    "Destination",
-    "Hook",
-    "HookName",
-    "HookNode",
-    "HookRegistry",
-    "ReceiveEvent",
-    "SendEvent",
-    "Source",
-    "installed_hooks",
-)

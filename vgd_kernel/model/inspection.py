@@ -171,6 +171,3 @@ def _columns(items: list[str], indent: int, values: Sequence[Any]) -> list[str]:
             cells.append(row[-1])
         lines.append("".join(cells))
     return lines + items[count:]
-
-
-__all__ = ("inspect",)

@@ -94,13 +94,3 @@ class Companions(Protocol):
         Raises:
             SandboxError: This machine cannot confine it as well as the policy demands.
         """
-
-
-__all__ = (
-    "FALLBACK_MODULES",
-    "Companion",
-    "CompanionEndedError",
-    "CompanionListener",
-    "Companions",
-    "ConfinedCompanion",
-)

@@ -102,6 +102,3 @@ def _cut(text: str, length: str) -> str:
     if length:
         return text[: int(length)]
     return text if len(text) <= LONGEST else f"{text[: LONGEST - 1]}…"
-
-
-__all__ = ("LONGEST", "Label", "first_of", "node_label")

@@ -96,6 +96,3 @@ def _columns(nodes: Mapping[str, Mapping[str, Any]]) -> dict[str, int]:
                     columns[target] = columns[id] + 1
                     reached.append(target)
     return columns
-
-
-__all__ = ("FIRST_X", "FIRST_Y", "STEP_X", "STEP_Y", "free_spot", "is_placed", "place")

@@ -129,15 +129,3 @@ def load_on_lasting_thread(name: str) -> None:
 def _load(name: str) -> None:
     with contextlib.suppress(ImportError):  # who needs it tells that it is missing
         import_module(name)
-
-
-__all__ = (
-    "import_failure",
-    "install_command",
-    "is_image",
-    "is_missing",
-    "known_remedy",
-    "load_beside",
-    "load_on_lasting_thread",
-    "need_libraries",
-)

@@ -81,6 +81,3 @@ def _problem(entry: Mapping[str, Any], item: Mapping[str, Any]) -> Problem:
             "limit applies."
         ),
     )
-
-
-__all__ = ("QueueLimit", "QueuePolicy", "check_limits", "queue_limit")

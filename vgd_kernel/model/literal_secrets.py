@@ -234,10 +234,3 @@ def _map(value: Any, change: Callable[[str, Any], Any]) -> Any:
         changed = [change("", item) for item in value]
         return value if all(map(operator.is_, changed, value)) else changed
     return value
-
-
-__all__ = (
-    "LITERAL_TYPES", "SHORTEST", "UNCHANGED", "Replace", "conceal_literals", "is_literal",
-    "is_secret_name", "is_typed_as_text", "literals_in", "looks_secret", "password_fields",
-    "reference_to", "references_in", "replace_literals", "replace_references",
-)  # fmt: skip

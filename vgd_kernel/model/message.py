@@ -126,17 +126,3 @@ def _is_lazy_table(value: Any) -> bool:
     pandas = sys.modules.get("pandas")
     is_frame = type(value) is getattr(pandas, "DataFrame", None)
     return is_frame and not getattr(pandas, "__version__", "2.").startswith("2.")
-
-
-__all__ = (
-    "GIVEN_KEY",
-    "IMMUTABLE",
-    "READ_FROM",
-    "SENDER",
-    "SHARED_KEYS",
-    "UNDEFINED",
-    "Message",
-    "as_given",
-    "clone",
-    "clone_value",
-)

@@ -23,6 +23,3 @@ class Metric:
     unit: str
     labels: tuple[str, ...]
     sentence: str
-
-
-__all__ = ("Metric",)

@@ -56,6 +56,3 @@ def _leading_imports(body: list[ast.stmt]) -> Iterator[str]:
                     yield from _leading_imports(statement.body)
             case _ if any(isinstance(node, ast.Return) for node in ast.walk(statement)):
                 return
-
-
-__all__ = ("certain_imports", "may_provide_modules", "missing_module", "with_import_advice")

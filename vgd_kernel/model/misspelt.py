@@ -44,6 +44,3 @@ def _meant(cls: type[Node], name: str) -> str:
     if name in known or name in DOCUMENT_FIELDS:
         return ""
     return next(iter(get_close_matches(name, known, n=1, cutoff=ALIKE)), "")
-
-
-__all__ = ("misspelt",)

@@ -65,6 +65,3 @@ def passes(name: str, version: str, allowed: Sequence[str], denied: Sequence[str
 
     denial = max((specificity(rule, when_unsure=True) for rule in denied), default=-1)
     return denial < 0 or any(specificity(rule, when_unsure=False) > denial for rule in allowed)
-
-
-__all__ = ("ModuleRules", "module_rules", "passes")

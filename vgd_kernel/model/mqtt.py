@@ -169,16 +169,3 @@ class MqttConnector(Protocol):
 
     def connect(self, options: MqttOptions, listener: MqttListener) -> MqttClient:
         """Begin to connect."""
-
-
-__all__ = (
-    "Done",
-    "Handle",
-    "MqttClient",
-    "MqttConnector",
-    "MqttListener",
-    "MqttMessage",
-    "MqttOptions",
-    "MqttSubscription",
-    "Version",
-)

@@ -28,6 +28,3 @@ def matcher(topic: str) -> Callable[[str], bool]:
         text = text[:-2] + "(/.*)?"
     pattern = re.compile(text, re.DOTALL)
     return lambda found: pattern.fullmatch(found) is not None
-
-
-__all__ = ("can_subscribe", "matcher")

@@ -325,21 +325,3 @@ def http_session(service: Callable[[Any], Any], guard: Guard | None = None) -> H
     client: HttpClient = service(HttpClient)
     guard = guard or guard_of(service)
     return client.session(guard) if guard.is_active else client.session()
-
-
-__all__ = (
-    "AsgiApp",
-    "Body",
-    "HttpAnswer",
-    "HttpCall",
-    "HttpClient",
-    "HttpRequest",
-    "HttpResponse",
-    "HttpRoute",
-    "HttpServer",
-    "HttpSession",
-    "MessageSocket",
-    "NetworkTimes",
-    "SocketCall",
-    "http_session",
-)

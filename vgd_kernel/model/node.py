@@ -494,25 +494,3 @@ def nodes_field(default: Any, *, title: str, description: str = "", **kwargs: An
     return Field(
         default=default, title=title, description=description, json_schema_extra=extra, **kwargs
     )
-
-
-__all__ = (
-    "BUILTIN_MODULES",
-    "DOCUMENT_FIELDS",
-    "TOLERANT",
-    "TYPED_INPUTS",
-    "FindService",
-    "FiresOn",
-    "Node",
-    "NodeSpec",
-    "OutputsFrom",
-    "Receive",
-    "Role",
-    "code_field",
-    "config_field",
-    "config_references",
-    "hidden_field",
-    "nodes_field",
-    "text_field",
-    "typed_field",
-)

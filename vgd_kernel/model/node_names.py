@@ -25,6 +25,3 @@ def display_name(id: str, name: str, label: str) -> str:
 def name_and_type(name: str, type: str) -> str:
     """Return ``"sales" (read table)``; the type is left out when it is the name."""
     return f'"{name}"' if name == type else f'"{name}" ({type})'
-
-
-__all__ = ("display_name", "is_generated_id", "name_and_type")

@@ -125,6 +125,3 @@ def defined_twice(known: type[Node], other: type[Node]) -> PlatformError:
         f'Node type "{known.spec.type}" is defined by both {known.__module__} and '
         f"{other.__module__}. Rename or uninstall one of them."
     )
-
-
-__all__ = ("NodePackages", "defined_twice", "node_classes")

@@ -64,6 +64,3 @@ def note_of(entry: Mapping[str, Any], headline: str) -> Note:
     needed = 2.0 * PADDING + LINE * (len(lines) + 1)
     color = COLORS.get(str(given.get("color")), COLORS["yellow"])
     return Note(width, max(height, needed), color, lines)
-
-
-__all__ = ("LINE", "PADDING", "Note", "note_of")

@@ -37,6 +37,3 @@ class OwnThread(Generic[Held]):
         """Leave the object to its thread."""
         if get_native_id() != self._thread:
             _LEFT.setdefault(self._thread, []).append(self.held)
-
-
-__all__ = ("OwnThread",)

@@ -292,6 +292,3 @@ _BY_TYPE = {type: name for name, types in PACKAGES.items() for type in types}
 def package_of(type: str) -> str:
     """Return the package that is known to have a node type, an empty text when none is."""
     return _BY_TYPE.get(type, "")
-
-
-__all__ = ("PACKAGES", "package_of")

@@ -93,6 +93,3 @@ def _form(cls: type[Node]) -> dict[str, Any]:
 def palette(registry: Registry) -> list[dict[str, Any]]:
     """Return all node types as JSON objects, in palette order."""
     return [describe(cls, name) for name, cls in registry.shown.items()]
-
-
-__all__ = ("describe", "palette")

@@ -325,15 +325,3 @@ def _with_loops(crossings: list[Crossing]) -> Iterator[Crossing]:
         reached[start] = found
     for crossing in crossings:
         yield replace(crossing, looped=crossing.origin in reached.get(crossing.to, ()))
-
-
-__all__ = (
-    "WIRE_OUT",
-    "Crossing",
-    "Cut",
-    "Partition",
-    "check_copies",
-    "check_groups",
-    "cut",
-    "needed",
-)

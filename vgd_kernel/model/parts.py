@@ -84,6 +84,3 @@ def _reached(steps: Mapping[str, set[str]], start: str, *, ends: Iterable[str]) 
         found |= new
         waiting += new
     return found
-
-
-__all__ = ("SINK", "Part", "nodes_of", "part_of", "starts_of")

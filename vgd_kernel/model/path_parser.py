@@ -172,6 +172,3 @@ def parse_path(text: str) -> Path:
         ThrownError: With Node-RED's text; names the position.
     """
     return _Parser(text).parse()
-
-
-__all__ = ("Key", "Path", "Reference", "parse_path")

@@ -23,7 +23,9 @@ from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.js.text import code_units
 from vgd_kernel.model.js.values import number_text, to_number, to_text
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.path_parser import Key, Path, Reference, parse_path
+from vgd_kernel.model.path_parser import Key, parse_path
+from vgd_kernel.model.path_parser import Path as Path
+from vgd_kernel.model.path_parser import Reference as Reference
 
 _DIGITS = re.compile(r"[0-9]+\Z")
 
@@ -279,21 +281,3 @@ def setter(path: str | Path) -> Callable[[Any, Any], bool]:
         return True
 
     return put
-
-
-__all__ = (
-    "Key",
-    "Path",
-    "Reference",
-    "child_path",
-    "delete",
-    "get",
-    "getter",
-    "holds_properties",
-    "parse",
-    "parse_message_path",
-    "read",
-    "resolve",
-    "set",
-    "setter",
-)

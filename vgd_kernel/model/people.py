@@ -163,15 +163,3 @@ class People(Protocol):
 
     async def withdraw(self, id: str) -> None:
         """Close a question without an answer; harmless when it is not open."""
-
-
-__all__ = (
-    "LASTING",
-    "MOST_ANSWER_CHARS",
-    "MOST_OPEN",
-    "QUESTION",
-    "GoOn",
-    "People",
-    "Question",
-    "UnknownQuestionError",
-)

@@ -149,6 +149,3 @@ def _shifted(moment: datetime, unit: str, count: float) -> datetime:
     if shifted.year < 1971:  # some systems have no earlier time stamps
         raise ValueError(shifted)
     return shifted
-
-
-__all__ = ("Period", "bounds", "period")

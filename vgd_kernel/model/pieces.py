@@ -127,6 +127,3 @@ class Pieces:
             if not self._count:
                 self._send = None  # the catch nodes answer, as for any other message
             self.add(str(error) if isinstance(error, Exception) else "cancelled", ERROR)
-
-
-__all__ = ("END", "ERROR", "TEXT", "Follower", "Piece", "Pieces", "piece_of")

@@ -236,21 +236,3 @@ def check_pins(view: View) -> Iterator[Problem]:
             seen, expected = "This node's output is pinned", ""
             action = "Unpin it when you are done. Jobs and deployments ignore pinned data."
         yield finding(entry, "vgd.pin", seen, expected, action, code="pinned")
-
-
-__all__ = (
-    "FORMAT",
-    "MAX_STORED_BYTES",
-    "Pin",
-    "PinReader",
-    "Pinned",
-    "check_pins",
-    "fires_on",
-    "is_display_table",
-    "is_per_call",
-    "pins_of",
-    "truncation_of",
-    "with_pins",
-    "without_pin",
-    "without_pins",
-)

@@ -38,6 +38,3 @@ class Pipeline:
 
     def show(self, fill: StatusFill, text: str) -> None:
         """Show a status that no status node hears; the engine puts its own function here."""
-
-
-__all__ = ("Pipeline", "Ticket")

@@ -173,13 +173,3 @@ def _wrong_field(entry: Mapping[str, Any], item: Entry) -> Problem:
         wanted(item),
         'For example, use {"labels": {"site": "plant-1"}, "resources": {"GPU": 1}}.',
     )
-
-
-__all__ = (
-    "MOST_REPLICAS",
-    "WHEN_ALONE",
-    "Placement",
-    "WhenAlone",
-    "check_placements",
-    "placement_of",
-)

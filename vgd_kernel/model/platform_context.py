@@ -156,6 +156,3 @@ class PlatformContext(Context, Protocol):
 def platform(ctx: Context) -> PlatformContext:
     """Return the whole of a context."""
     return cast("PlatformContext", ctx)
-
-
-__all__ = ("PlatformContext", "platform")

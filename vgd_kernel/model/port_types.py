@@ -63,6 +63,3 @@ def describe_shape(shape: Shape) -> dict[str, Any]:
         else {"type": list(types)}
         for key, types in shape.items()
     }
-
-
-__all__ = ("ByField", "PortType", "Shape", "describe_shape", "resolve")

@@ -190,14 +190,3 @@ def to_text(value: Any) -> str:
         return redact(repr(value))[:200]
     except Exception as error:  # noqa: BLE001 - __repr__ of foreign types may raise anything
         return f"<{type(value).__name__}: {type(error).__name__} in its repr>"
-
-
-__all__ = (
-    "LONGEST_TEXT",
-    "MARK",
-    "picture_type",
-    "preview",
-    "table_rows",
-    "to_text",
-    "with_null_cells",
-)

@@ -83,17 +83,3 @@ def installation_of(ctx: Context) -> Installation | None:
 def build_progress(reason: str) -> str:
     """Return the clause of a deployment's reason that reports a build; empty without one."""
     return next((clause for clause in reason.split("; ") if BUILDING in clause), "")
-
-
-__all__ = (
-    "BUILDING",
-    "ENVIRONMENT_TYPE",
-    "UNDECLARED",
-    "Entries",
-    "Installation",
-    "PythonEnvironments",
-    "build_progress",
-    "declarations",
-    "installation_of",
-    "python_sources",
-)

@@ -35,6 +35,3 @@ def _is_table(value: Any) -> bool:
 
 def _has_message(item: Any) -> bool:
     return any(map(_has_message, item)) if isinstance(item, list) else item is not None
-
-
-__all__ = ("emit_result", "is_message_list")

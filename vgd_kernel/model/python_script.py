@@ -245,6 +245,3 @@ def _place_arguments(step: _Step) -> list[str]:
         *(f"{key}={literal(value)}" for key, value in plain.items()),
         *([f"**{literal(rest)}"] if rest else []),
     ]
-
-
-__all__ = ("python_script", "run_script")

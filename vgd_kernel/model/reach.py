@@ -119,14 +119,3 @@ def calls_by_name(entry: Entry) -> bool:
     if entry["type"] == "link call":
         return entry.get("linkType") == "dynamic"
     return any("linkcall" in str(entry.get(key) or "") for key in _CODE)
-
-
-__all__ = (
-    "calls_by_name",
-    "imported_modules",
-    "is_copied",
-    "is_variable",
-    "texts_in",
-    "uses_global",
-    "why_bound",
-)

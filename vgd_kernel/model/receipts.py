@@ -58,6 +58,3 @@ def route_behind(start: str, receivers: Receivers) -> Route:
         waiting += behind.keys() - nodes.keys() - {start}
         nodes |= {to: it for to, it in behind.items() if to != start}
     return Route(nodes, frozenset(ends))
-
-
-__all__ = ("Receipt", "Receivers", "Route", "route_behind")

@@ -309,15 +309,3 @@ def has_role(entry: Mapping[str, Any], role: Role) -> bool:
     """Tell whether the type of an entry declares a role."""
     cls = None if entry["type"] in RESERVED else installed().get(entry["type"])
     return cls is not None and role in cls.spec.roles
-
-
-__all__ = (
-    "GROUP",
-    "GUESTS_GROUP",
-    "Registry",
-    "builtin_packages",
-    "canonical_type",
-    "has_role",
-    "has_type",
-    "installed",
-)

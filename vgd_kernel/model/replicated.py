@@ -44,6 +44,3 @@ class AllCommitted:
         """Wait for one after the other."""
         for commit in self._commits:
             yield from commit.__await__()
-
-
-__all__ = ("COMMIT_LIMIT_S", "REPLICATED", "AllCommitted", "is_declared")

@@ -66,6 +66,3 @@ def reuse_of(ctx: Context, config: Node) -> Reuse:
 def always_compute(work: Callable[[], ResultT], **depends: Any) -> ResultT:
     """Do the work; the `Reuse` of a run that keeps no results."""
     return work()
-
-
-__all__ = ("Results", "Reuse", "always_compute", "reuse_of")

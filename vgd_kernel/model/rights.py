@@ -97,6 +97,3 @@ def granted(names: Iterable[str]) -> frozenset[str]:
     for name in names:
         found |= ROLES.get(name, frozenset({name} & PERMISSIONS.keys()))
     return frozenset(found)
-
-
-__all__ = ("PERMISSIONS", "ROLES", "JupyterAction", "Permission", "granted")

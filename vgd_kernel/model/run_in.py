@@ -28,6 +28,3 @@ def run_in_field(default: RunIn = "loop") -> Any:
         ),
         json_schema_extra={"x-vgd": {"labels": _LABELS}},
     )
-
-
-__all__ = ("RunIn", "run_in_field")

@@ -8,5 +8,3 @@ DUE_PARAMETER_VARIABLE = "VGD_DUE_PARAMETER"
 
 DATE_PLACEHOLDER = "{date}"
 """In the name of a file that a node writes: the date of the due time, or today outside of jobs."""
-
-__all__ = ("DATE_PLACEHOLDER", "DUE_PARAMETER_VARIABLE", "DUE_TIME_VARIABLE")

@@ -12,7 +12,7 @@ from pydantic import Field
 from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.fields import Item
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.schema_validator import Validator
+from vgd_kernel.model.schema_validator import Validator as Validator
 
 _KINDS: Mapping[str, tuple[str, Mapping[str, Any]]] = {
     "string": ("text", {"type": "string"}),
@@ -99,6 +99,3 @@ def parse_schema(text: str) -> dict[str, Any]:
         reason = getattr(error, "message", error)
         raise ValueError(f"the JSON Schema of an object, but {reason}") from None
     return schema
-
-
-__all__ = ("Property", "Validator", "check_rows", "object_schema", "parse_schema", "rows_form")

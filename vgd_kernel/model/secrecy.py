@@ -66,6 +66,3 @@ def _written(secret: str) -> Iterator[str]:
         encoded = b64encode(bytes(before) + data).decode()
         yield encoded[-(-before * 8 // 6) : (before + len(data)) * 8 // 6]
     yield from (line for line in secret.splitlines() if len(line) >= SHORTEST_LINE)
-
-
-__all__ = ("MOST", "SHORTEST", "SHOWN", "conceal", "redact")

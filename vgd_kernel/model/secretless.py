@@ -134,6 +134,3 @@ def _are_references(value: Any) -> bool:
     return bool(references_in(value)) and not any(
         is_literal(each) or isinstance(each, Mapping | list) for each in values
     )
-
-
-__all__ = ("secrets_of", "with_secrets", "without_secrets")

@@ -186,16 +186,3 @@ def _convert_other(
             "dict, bytes, date, array or DataFrame before the message leaves the process."
         )
     return {"type": type(value).__name__, "repr": redact(repr(value))[:200]}
-
-
-__all__ = (
-    "MARK",
-    "MAX_DEPTH",
-    "MAX_ROWS",
-    "Numbers",
-    "from_jsonable",
-    "number_name",
-    "to_jsonable",
-    "to_line",
-    "with_null_numbers",
-)

@@ -275,20 +275,3 @@ def limits_of(service: Callable[[type[FlowLimits]], FlowLimits]) -> FlowLimits:
         return service(FlowLimits)
     except (PlatformError, KeyError):
         return FlowLimits()
-
-
-__all__ = (
-    "RESUMED_SINCE",
-    "ConfigNodes",
-    "FlowLimits",
-    "HeavyWork",
-    "JavaScript",
-    "JavaScriptFactory",
-    "JobStarter",
-    "NotebookResult",
-    "NotebookRunner",
-    "StepMemory",
-    "Workplace",
-    "Workplaces",
-    "limits_of",
-)

@@ -25,6 +25,3 @@ def annotations_of(function: Callable[..., Any]) -> dict[str, Any]:
     written = {name: each.annotation for name, each in signature.parameters.items()}
     written["return"] = signature.return_annotation
     return {name: each for name, each in written.items() if each is not signature.empty}
-
-
-__all__ = ("annotations_of", "read_signature")

@@ -35,6 +35,3 @@ def read_size(text: str) -> int:
         raise ValueError("a size with a unit, such as 500MB or 2GiB")
     unit_bytes: int = (1024 if size[3] else 1000) ** _UNITS.index(size[2] or "")
     return round(float(size[1]) * unit_bytes)
-
-
-__all__ = ("read_size", "size_text")

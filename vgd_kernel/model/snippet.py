@@ -56,6 +56,3 @@ def from_snippet(text: str) -> list[Entry]:
 
 def _damaged(why: str) -> FlowSyntaxError:
     return FlowSyntaxError(f"The snippet is corrupted: {why}. Copy the complete snippet again.")
-
-
-__all__ = ("PREFIX", "from_snippet", "to_snippet")

@@ -109,6 +109,3 @@ def _environments(entry: Mapping[str, Any], entries: Mapping[str, Any]) -> Itera
         home = entries.get(id, {})
         if home.get("type") != "subflow" and (home.get("env") or home.get("disabled")):
             yield id
-
-
-__all__ = ("Definitions", "definitions_of", "has_results", "outdated")

@@ -51,6 +51,3 @@ def status_arguments(status: Mapping[str, Any]) -> dict[str, Any]:
         if status.get(key) is not None and status[key] != ""
     }
     return {**named, "details": {key: item for key, item in status.items() if key not in named}}
-
-
-__all__ = ("shown_status", "status_arguments")

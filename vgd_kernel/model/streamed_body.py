@@ -55,6 +55,3 @@ class StreamedBody:
             self._unsent.clear()
             self.on_change()
             self.on_abandon()
-
-
-__all__ = ("MOST_UNSENT_BYTES", "StreamedBody")

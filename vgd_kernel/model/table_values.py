@@ -62,6 +62,3 @@ def own_cell(value: Any) -> Any:
     if isinstance(own, datetime.datetime) and own.tzinfo is None:
         return own.replace(tzinfo=datetime.UTC)
     return None if isinstance(own, float) and math.isnan(own) else own
-
-
-__all__ = ("own_cell", "own_list", "own_rows", "own_value")

@@ -143,10 +143,3 @@ def zone_name(zone: tzinfo) -> str:
 def local_time(epoch_s: float) -> str:
     """Return a moment in this machine's time zone, as commands print it."""
     return f"{datetime.fromtimestamp(epoch_s).astimezone():%Y-%m-%d %H:%M:%S}"
-
-
-__all__ = (
-    "UNITS_S", "Days", "Duration", "Hours", "OptionalDays", "OptionalSeconds", "Seconds",
-    "WholeSeconds", "exact_duration", "format_duration", "local_time", "parse_ago",
-    "parse_duration", "to_number", "to_seconds", "zone_name",
-)  # fmt: skip

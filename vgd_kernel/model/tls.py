@@ -14,6 +14,3 @@ def as_usual(context: ssl.SSLContext) -> ssl.SSLContext:
     """
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     return context
-
-
-__all__ = ("as_usual",)

@@ -82,6 +82,3 @@ def _in_order(steps: Sequence[Entry], entries: Iterable[Entry]) -> list[Entry]:
         visit(step["id"], frozenset())
     places = {id: place for place, id in enumerate(reversed(ordered))}
     return sorted(steps, key=lambda step: places[step["id"]])
-
-
-__all__ = ("KERNEL", "notebook_of")

@@ -76,15 +76,3 @@ def missing_property(name: str) -> CallError:
 def _passed(msg: Mapping[str, Any]) -> Mapping[str, Any]:
     passed = msg.get(_PASSED)
     return passed if isinstance(passed, Mapping) else {}
-
-
-__all__ = (
-    "ALWAYS_PASSED",
-    "listed_names",
-    "missing_property",
-    "own_session",
-    "parameters_among",
-    "tool_context",
-    "with_supplied",
-    "without_parameters",
-)

@@ -50,6 +50,3 @@ def answering_calls(function: Callable[..., Any]) -> Callable[[Message], Any]:
         return msg
 
     return answer_later if inspect.iscoroutinefunction(function) else answer
-
-
-__all__ = ("CALL", "answering_calls", "takes_arguments")

@@ -136,6 +136,3 @@ def tool_name(text: str) -> str:
     'Look_up_an_order'
     """
     return re.sub(r"[^A-Za-z0-9_-]+", "_", text).strip("_")[:LONGEST_NAME]
-
-
-__all__ = ("ArgumentError", "Effect", "Tool", "ToolResult", "Toolbox", "tool_name", "tools_of")

@@ -97,6 +97,3 @@ class TraceContext:
         """Return ``traceparent`` and ``tracestate``, as headers or as properties of a message."""
         parent = {"traceparent": f"00-{self.trace_id}-{self.span_id}-{self.flags}"}
         return {**parent, "tracestate": self.state} if self.state else parent
-
-
-__all__ = ("TRACE_KEY", "TraceContext")

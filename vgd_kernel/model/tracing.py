@@ -73,6 +73,3 @@ class Tracing:
     share_of: Callable[[str], float] = lambda name: 0.0
     export: Callable[[Span], None] | None = None
     parent: TraceContext | None = None
-
-
-__all__ = ("TRACE_VARIABLE", "Span", "Tracing")

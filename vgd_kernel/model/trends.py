@@ -38,6 +38,3 @@ def fit(points: Sequence[tuple[float, float]]) -> Trend:
     quarter = len(slopes) // 4
     value = median(value for _, value in points[-3:])
     return Trend(value, median(slopes), slopes[quarter], slopes[-1 - quarter])
-
-
-__all__ = ("Trend", "fit")

@@ -54,15 +54,3 @@ def qualified_name(cls: type[Node]) -> str:
     """Return the name that means this type regardless of what else is installed."""
     prefix = BUILTIN_PREFIX if builtin_type(cls) else f"{package_name(cls)}:"
     return prefix + cls.spec.type
-
-
-__all__ = (
-    "BUILTIN_PACKAGE",
-    "BUILTIN_PREFIX",
-    "FLOW_WIDE",
-    "NODE_RED_CORE",
-    "RESERVED",
-    "builtin_type",
-    "package_name",
-    "qualified_name",
-)

@@ -276,20 +276,3 @@ def _compile_target(value: str, type: Target, ctx: Context) -> Put:
 def config_error(ctx: Context, field: str, error: Exception) -> NodeConfigError:
     """Return the error of one field of a node, made from an error of what stands in it."""
     return NodeConfigError((field_problem(ctx.id, ctx.node_type, field, error),))
-
-
-__all__ = (
-    "Evaluate",
-    "Put",
-    "Target",
-    "compile_input",
-    "compile_target",
-    "config_error",
-    "constant_input",
-    "environment_text",
-    "parse_json",
-    "path_text",
-    "raising",
-    "split_store",
-    "to_buffer",
-)

@@ -47,6 +47,3 @@ def without_snapshots(entries: Iterable[Mapping[str, Any]]) -> list[Entry]:
         {**entry, "snapshot": ""} if has_type(entry, VARIABLE_TYPE) else dict(entry)
         for entry in entries
     ]
-
-
-__all__ = ("VARIABLE_TYPE", "Variables", "snapshot_prefix", "without_snapshots")

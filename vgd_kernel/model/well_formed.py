@@ -49,6 +49,3 @@ def _mended(value: Any) -> Any:
     if isinstance(value, list):
         return [_mended(item) for item in value]
     return value
-
-
-__all__ = ("to_utf8", "well_formed")

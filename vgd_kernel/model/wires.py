@@ -70,6 +70,3 @@ class Wires(Protocol):
 
     def shift(self, id: str, keep: Callable[[Message], None], error: OnError) -> ShiftOut:
         """Return a shift; ``keep`` sends a message to the nodes here, the rest is as in `wire`."""
-
-
-__all__ = ("OnError", "PoisonError", "ShiftOut", "WireOut", "Wires")

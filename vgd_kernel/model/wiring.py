@@ -46,6 +46,3 @@ def links_of(document: FlowDocument) -> dict[str, set[str]]:
 def returns(entry: Mapping[str, Any]) -> bool:
     """Tell whether a node gives messages back to their caller."""
     return bool(entry["type"] == "link out" and entry.get("mode") == "return")
-
-
-__all__ = ("STRUCTURAL_TYPES", "is_structural", "links_of", "returns", "wires_of")

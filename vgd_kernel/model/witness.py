@@ -43,6 +43,3 @@ class WitnessContext(Protocol):
 def witnessing(ctx: Context) -> WitnessContext:
     """Return that part of a context."""
     return cast("WitnessContext", ctx)
-
-
-__all__ = ("Witness", "WitnessContext", "witnessing")

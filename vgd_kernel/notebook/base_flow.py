@@ -1018,6 +1018,3 @@ def _messages(output: Any) -> list[Message]:
             'example, use {"payload": value}.'
         )
     return messages
-
-
-__all__ = ("BaseFlow",)

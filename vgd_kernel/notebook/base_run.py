@@ -55,6 +55,3 @@ class BaseRun:
         """
         id = question if isinstance(question, str) else question.get("id")
         self._inquire("person.answer", id=id, answer=answer)
-
-
-__all__ = ("BaseRun",)

@@ -309,6 +309,3 @@ class AnswerPieces:
             self.answer = asking.result()
         finally:
             asking.cancel()
-
-
-__all__ = ("CALLER", "STOPPED", "AnswerPieces", "Calls", "OnError")

@@ -43,6 +43,3 @@ class Canvas(Desk):
         """Return the widget's MIME bundle and metadata."""
         shown = self.widget._repr_mimebundle_()
         return shown if isinstance(shown, tuple) else (dict(shown or {}), {})
-
-
-__all__ = ("Canvas",)

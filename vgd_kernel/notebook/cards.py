@@ -104,15 +104,3 @@ def value_text(value: Any) -> str:
 
 def _cell(value: Any) -> str:
     return escape(f"{value:,}" if type(value) is int else value_text(value))
-
-
-__all__ = (
-    "CLEAR",
-    "COLORS",
-    "MOST_CHARACTERS",
-    "PENDING",
-    "STATE",
-    "card",
-    "label_of",
-    "value_text",
-)

@@ -281,6 +281,3 @@ def _joining(function: CellFunction, inputs: Sequence[str]) -> list[str]:
         "    return None",
         'state.pop(msg["_msgid"])',
     ]
-
-
-__all__ = ("MOST_WAITING", "RESULT", "START", "code_of", "flow_of_cell")

@@ -57,6 +57,3 @@ def stop_replaced(cell: Cell | None, name: str) -> None:
     for run, (origin, flow_name) in list(_ORIGINS.items()):
         if (origin.id, flow_name) == (cell.id, name) and origin.execution != cell.execution:
             run.stop()
-
-
-__all__ = ("register", "stop_replaced", "stop_with")

@@ -112,6 +112,3 @@ def _assigned(name: str, above: str, names: Mapping[str, Any]) -> Receiver | Non
 def node_type(receiver: Receiver, method: str) -> str | None:
     """Return the type that a method of a flow or node adds; None for any other attribute."""
     return type_of(receiver.registry, method, chained=receiver.is_node)
-
-
-__all__ = ("Receiver", "expression_method", "node_type", "receiver_before")

@@ -93,6 +93,3 @@ class Commands:
             for event in run.events():
                 printer(event)
         return run
-
-
-__all__ = ("Commands",)

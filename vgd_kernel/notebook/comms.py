@@ -78,6 +78,3 @@ def _listen_on_control() -> bool:
     kernel.control_handlers.update(handlers)
     kernel.shell_handlers["comm_open"] = open_once
     return True
-
-
-__all__ = ("comm_manager", "create_comm", "is_control_message", "new_canvas_id")

@@ -324,6 +324,3 @@ def _with_node_methods(do_inspect: Any, completer: Completer) -> Any:
 
 def _help_reply(text: str) -> dict[str, Any]:
     return {"status": "ok", "found": True, "data": {"text/plain": text}, "metadata": {}}
-
-
-__all__ = ("Completer", "OpenCall", "find_open_call", "register")

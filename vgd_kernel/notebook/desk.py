@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from uuid import uuid4
 
-from vgd_kernel.app import runtime_services, secret_store
+from vgd_kernel.app import secret_store
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.equipment import runtime_services
 from vgd_kernel.feature import parts
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.cases import cases_of
@@ -338,6 +339,3 @@ def _revision_questions(flow: Flow) -> dict[str, Ask]:
         "revisions.entries": entries,
         "revisions.commit": commit,
     }
-
-
-__all__ = ("Desk", "Post", "RemoteRun")

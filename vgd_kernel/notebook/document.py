@@ -152,6 +152,3 @@ def register(shell: Any) -> None:
         desks[path] = desk
 
     manager.register_target(TARGET, opened)
-
-
-__all__ = ("TARGET", "Comm", "FlowDocumentDesk", "register")

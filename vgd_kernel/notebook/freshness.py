@@ -73,6 +73,3 @@ class Freshness:
         if (state := self.state()) != self._posted:
             self._posted = state
             self._post({"kind": "freshness", "stale": state[0], "reused": state[1]})
-
-
-__all__ = ("Freshness",)

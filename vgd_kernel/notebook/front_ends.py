@@ -61,6 +61,3 @@ def reconnect(widget: Any) -> None:
         widget._model_id = uuid4().hex
         widget._call_widget_constructed(widget)  # marimo's hook in ipywidgets
         widget.own_id = widget.model_id
-
-
-__all__ = ("NOT_SAVED", "MarimoCell", "is_voila", "reconnect", "voila_notebook_name")

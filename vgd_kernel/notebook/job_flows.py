@@ -79,6 +79,3 @@ def finish_flows() -> None:
         failures.append(engine_loop().watch(_flows.pop(0).finish(), lambda: None))
     if failure := next(filter(None, failures), ""):
         raise FlowError(failure)
-
-
-__all__ = ("JobFlow", "finish_flows")

@@ -49,6 +49,3 @@ def launch() -> None:
     """Run the kernel until it is shut down."""
     load_addresses_later()
     VgdKernelApp.launch_instance(kernel_class=VgdKernel)
-
-
-__all__ = ("VgdKernel", "VgdKernelApp", "launch")

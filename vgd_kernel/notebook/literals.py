@@ -147,6 +147,3 @@ def _enclosed(before: str, items: Iterable[str], after: str) -> str:
             lines.append("")
         lines[-1] += f"{' ' if lines[-1] else ''}{text},"
     return before + "".join(f"\n    {line}" for line in lines) + "\n" + after.lstrip(",")
-
-
-__all__ = ("MOST_CHARACTERS", "Literals", "NoLiteralError")

@@ -75,6 +75,3 @@ class LiveDebugger:
     def resume(self) -> None:
         """Resume the run, keeping the breakpoints."""
         engine_loop().call(self._debugger.resume)
-
-
-__all__ = ("LiveDebugger",)

@@ -749,6 +749,3 @@ def _runnable(document: FlowDocument, registry: Registry, *, pins: bool) -> Flow
     usable = with_usable_pins(document, pins=pins)
     report_pins(usable)
     return with_pins(usable, registry)
-
-
-__all__ = ("KEPT", "LiveRun")

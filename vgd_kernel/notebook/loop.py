@@ -99,6 +99,3 @@ class EngineLoop:
 def engine_loop() -> EngineLoop:
     """Return the process's engine thread, started when it is first needed."""
     return EngineLoop()
-
-
-__all__ = ("CALL_TIMEOUT_S", "TELL_S", "EngineLoop", "engine_loop")

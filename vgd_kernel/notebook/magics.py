@@ -38,6 +38,3 @@ def register(shell: Any) -> None:
     shell.register_magic_function(vgd, "line", "vgd")
     shell.register_magic_function(flow, "cell", "flow")
     completion.register(shell)
-
-
-__all__ = ("register",)

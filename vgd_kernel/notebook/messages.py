@@ -150,6 +150,3 @@ def payload_frame(values: Iterable[Any]) -> pd.DataFrame:
             rows = [{"payload": row} for row in rows]
         tables.append(rows if isinstance(rows, pd.DataFrame) else pd.DataFrame(rows))
     return pd.concat(tables, ignore_index=True) if tables else pd.DataFrame()
-
-
-__all__ = ("KEPT", "Listener", "Messages", "ShownMessages", "Subscribe", "payload_frame")

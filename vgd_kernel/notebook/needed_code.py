@@ -200,6 +200,3 @@ def source_of(value: Any) -> str | None:
                 first = min([statement.lineno, *(each.lineno for each in statement.decorator_list)])
                 return "\n".join(text.splitlines()[first - 1 : statement.end_lineno])
     return None
-
-
-__all__ = ("NODE_NAMES", "NeededCode", "namespace_of", "refused", "source_of", "used_by")

@@ -377,18 +377,3 @@ def _place(
     if any(each != tabs[0] for each in tabs):
         raise NodeArgumentError("A wire cannot leave its tab. Use link_out() and link_in().")
     return {"z": next(iter(tabs), None) or (needs_tab and flow._tab()), "x": at[0], "y": at[1]}
-
-
-__all__ = (
-    "add_node",
-    "configure_node",
-    "declared_parameters",
-    "described",
-    "docstring",
-    "method_names",
-    "no_such_method",
-    "node_method",
-    "signature_in",
-    "signature_text",
-    "type_of",
-)

@@ -288,6 +288,3 @@ def _lambda_as_def(function: Callable[..., Any]) -> str | None:
 
 
 _DEFINE = "Define it in a cell, and pass values in the message."
-
-
-__all__ = ("Gathered", "NodeLike", "NodeRef", "check_names", "check_ports", "function_code")

@@ -41,6 +41,3 @@ def node(
         return made
 
     return decorate(function) if function is not None else decorate
-
-
-__all__ = ("node",)

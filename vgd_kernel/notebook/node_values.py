@@ -196,15 +196,3 @@ def free_name(label: str, names: Container[str]) -> str:
         number += 1
         name = f"{base}_{number}"
     return name
-
-
-__all__ = (
-    "cell_code",
-    "data_of",
-    "free_name",
-    "input_of",
-    "output_of",
-    "own_copy",
-    "path_of",
-    "running_id",
-)

@@ -69,6 +69,3 @@ def _is_watched() -> bool:
     kernel = getattr(sys.modules["IPython"].get_ipython(), "kernel", None)
     request = kernel.get_parent("shell").get("content", {}) if kernel is not None else {}
     return bool(request.get("allow_stdin", True))
-
-
-__all__ = ("LIMIT_CHARACTERS", "VERSION", "output_of", "saved_output")

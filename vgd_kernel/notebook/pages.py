@@ -77,6 +77,3 @@ def _opened(page: BaseComm, message: Mapping[str, Any]) -> None:
         page.close()
     else:
         pages.open(page)
-
-
-__all__ = ("TARGET", "Pages")

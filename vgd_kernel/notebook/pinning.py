@@ -117,12 +117,3 @@ def report_pins(document: FlowDocument) -> None:
                 "flow.unpin() or flow.run(pins=False) to run it.",
                 name,
             )
-
-
-__all__ = (
-    "is_unattended",
-    "pinned_bytes",
-    "report_pins",
-    "why_pins_are_ignored",
-    "with_usable_pins",
-)

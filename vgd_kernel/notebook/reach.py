@@ -27,6 +27,3 @@ def preview_reach(
     access = Access(settings.sandbox, folder, sandbox_site(settings))
     choice = access.changed(place, SandboxChoice(), sandbox, grants)
     return access.preview(Subject(place, name, "", FlowDocument(flow).entries(), choice))
-
-
-__all__ = ("preview_reach",)

@@ -197,6 +197,3 @@ class FlowRecording(Sequence[Delivery]):
             columns=("step", "time", "from", "to", "payload"),
             rows=rows,
         )
-
-
-__all__ = ("FlowRecording",)

@@ -53,6 +53,3 @@ def revision_store() -> Iterator[RevisionStore]:
 
 def _moment(revision: FlowRevision) -> datetime:
     return datetime.fromtimestamp(revision.created).astimezone()
-
-
-__all__ = ("Differences", "Revisions", "revision_store")

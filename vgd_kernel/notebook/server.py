@@ -103,6 +103,3 @@ def _is_interactive() -> bool:
     """Tell whether this is a kernel, or a Python that a person types into."""
     shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     return shell is not None or hasattr(sys, "ps1") or bool(sys.flags.interactive)
-
-
-__all__ = ("connect", "known_server")

@@ -68,6 +68,3 @@ def _modules(entries: Sequence[Entry]) -> list[str]:
         if python_sources(entry) and not has_own_packages:
             names.update(imported_modules(entry))
     return sorted(names - {"vgd_kernel"})
-
-
-__all__ = ("check_server",)

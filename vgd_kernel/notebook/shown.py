@@ -58,6 +58,3 @@ class Shown:
             live["engines"] = self._engines
         others = [dict(frame) for frame in (*self._latest.values(), self._state) if frame]
         return [*others, live]
-
-
-__all__ = ("Shown",)

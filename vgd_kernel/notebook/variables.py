@@ -256,6 +256,3 @@ def _names_in_call(frame: FrameType, value: Any) -> Iterator[str]:
             for name in each.argval if isinstance(each.argval, tuple) else (each.argval,):
                 if frame.f_locals.get(name, frame.f_globals.get(name, _MISSING)) is value:
                     yield name
-
-
-__all__ = ("FlowVariables", "after_each_cell", "notebook_tables")

@@ -116,6 +116,3 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
         self._subscriptions[self._ystate] = self._ystate.observe(partial(callback, "state"))
         for name, root in (("nodes", self._nodes), ("order", self._order), ("meta", self._meta)):
             self._subscriptions[root] = root.observe_deep(partial(callback, name))
-
-
-__all__ = ("YFlow",)

@@ -309,6 +309,3 @@ def _refusal(url: str, answer: httpx.Response) -> ServerError:
     else:
         text = f"The Jupyter server at {url} returned status {status}. See its log."
     return ServerError(text, status=status)
-
-
-__all__ = ("POLL_S", "TIMEOUT_S", "BaseClient", "Json", "url_path")

@@ -21,6 +21,3 @@ class Client(ExtendedClient):
     Every method raises `ServerError` if the server is unreachable or rejects the request. The
     error's ``status`` is the HTTP status code.
     """
-
-
-__all__ = ("Client",)

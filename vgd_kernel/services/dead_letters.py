@@ -46,6 +46,3 @@ def _whole(msg: Message) -> Any:
     except Exception:  # noqa: BLE001 - foreign types may raise anything; the list says "not whole"
         return None
     return None if cuts or len(json.dumps(data)) > MOST_BYTES else data
-
-
-__all__ = ("MOST_BYTES", "dead_letter")

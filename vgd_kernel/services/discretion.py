@@ -53,6 +53,3 @@ def recent_output(lines: int) -> list[str]:
     """Return the last lines that this process has printed since `print_no_secrets`."""
     text = redact("".join(_recent.copy())).encode(errors="backslashreplace").decode()
     return text.splitlines()[-lines:] if lines > 0 else []
-
-
-__all__ = ("RECENT_WRITES", "print_no_secrets", "recent_output")

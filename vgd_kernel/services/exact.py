@@ -179,6 +179,3 @@ def _read_other(kind: str, data: dict[str, Any], on_cut: OnCut) -> Any:
     if kind == "objects":
         return numpy.array(read(data["items"]), dtype=data["dtype"]).reshape(data["shape"])
     return numpy.load(io.BytesIO(base64.b64decode(data["data"])), allow_pickle=False)[()]
-
-
-__all__ = ("MARK", "MOST_CELLS", "OnCut", "exact_parts", "read", "without_exact", "write")

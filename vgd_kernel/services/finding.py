@@ -188,19 +188,3 @@ def find_hub(environment: Mapping[str, str]) -> ServerPlace:
             "folder, or set VGD_SERVER_URL to HUB/user/YOU/ and VGD_SERVER_TOKEN to a hub token."
         ) from None
     return ServerPlace(place.url.removesuffix("spaces/any/") + WHOLE_HUB, place.token)
-
-
-__all__ = (
-    "PRIVATE",
-    "WHOLE_HUB",
-    "LocalServer",
-    "ServerPlace",
-    "find_hub",
-    "find_server",
-    "find_space",
-    "local_servers",
-    "note_holder",
-    "path_on_server",
-    "place_of_holder",
-    "servers_with",
-)

@@ -37,6 +37,3 @@ def guide_files() -> dict[str, Path]:
     folder = guide_folder()
     paths = sorted(path for kind in _KINDS for path in folder.glob(kind))
     return {path.relative_to(folder).as_posix(): path for path in paths}
-
-
-__all__ = ("FIRST", "guide_files", "guide_folder")

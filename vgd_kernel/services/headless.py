@@ -215,14 +215,3 @@ async def keep_running(start: Callable[[], HeadlessServer]) -> None:
         lived_s = time.monotonic() - began
         short_lives = 0 if lived_s > START_LIMIT_S else short_lives + 1
         await asyncio.sleep(backoff_s(short_lives, 0.5, LONGEST_PAUSE_S))
-
-
-__all__ = (
-    "START_LIMIT_S",
-    "STOP_LIMIT_S",
-    "HeadlessServer",
-    "Order",
-    "Waiting",
-    "keep_running",
-    "spawn",
-)

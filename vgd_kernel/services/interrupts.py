@@ -28,6 +28,3 @@ interruptible: WeakSet[Interruptible] = WeakSet()
 def interrupt_all() -> list[asyncio.Task[None]]:
     """Start to interrupt all of them."""
     return [asyncio.ensure_future(each.interrupt()) for each in interruptible]
-
-
-__all__ = ("STOP_GRACE_S", "Interruptible", "interrupt_all", "interruptible")

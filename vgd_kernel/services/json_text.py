@@ -53,6 +53,3 @@ def write_json(value: Any) -> bytes:
 def make_pretty(text: bytes) -> bytes:
     """Return a JSON text with four spaces and a newline at the end, keys in their order."""
     return msgspec.json.format(text, indent=4) + b"\n"
-
-
-__all__ = ("make_pretty", "read_json", "write_json")

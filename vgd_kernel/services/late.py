@@ -19,6 +19,3 @@ class Late:
     def __getattr__(self, name: str) -> Any:
         """Return what the object has."""
         return getattr(self._make(), name)
-
-
-__all__ = ("Late",)

@@ -92,6 +92,3 @@ def moment_in(text: str, timezone: str = "") -> str:
     except (ValueError, OSError, ZoneInfoNotFoundError):
         return text
     return zoned.isoformat()
-
-
-__all__ = ("local_zone", "moment_in", "with_zone")

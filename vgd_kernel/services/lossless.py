@@ -322,6 +322,3 @@ def _read_column(column: dict[str, Any]) -> Any:
         case "arrow":
             return from_arrow(parts[0], [parts[1]])
     return column_together(parts)
-
-
-__all__ = ("read", "write")

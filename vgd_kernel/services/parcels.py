@@ -292,18 +292,3 @@ def _reason(error: Exception) -> str:
     if isinstance(error, (ValueError, RecursionError)):
         return "it is nested too deeply or contains itself"
     return str(error)
-
-
-__all__ = (
-    "APART_BYTES",
-    "PORTABLE",
-    "Borrow",
-    "Incomplete",
-    "Lend",
-    "Packer",
-    "Parcel",
-    "Unpacker",
-    "join",
-    "size",
-    "values_apart",
-)

@@ -130,6 +130,3 @@ def _with_tables(value: Any) -> Any:
     if isinstance(value, dict):
         return {key: _with_tables(item) for key, item in value.items()}
     return value
-
-
-__all__ = ("MAX_READABLE_BYTES", "MAX_VALUE_BYTES", "check_value_size", "read_pin", "write_pin")

@@ -170,6 +170,3 @@ def _is_identical_column(one: Any, other: Any) -> bool:
     return dtype.kind != "f" or _is_identical_array(  # the sign of zero
         one.to_numpy(float, na_value=0.0), other.to_numpy(float, na_value=0.0)
     )
-
-
-__all__ = ("is_identical", "is_pandas", "private_copy")

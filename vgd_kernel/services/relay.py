@@ -43,6 +43,3 @@ def ask_relay(address: str, body: Mapping[str, Any]) -> dict[str, Any]:
         fallback = f"The hub's service answered with status {response.status_code}."
         raise PlatformError(str(answer.get("message") or fallback))
     return answer
-
-
-__all__ = ("ask_relay",)

@@ -55,6 +55,3 @@ def _converted(value: Any) -> Any:
         f"Cannot send a value of type {type(value).__name__} to the server. Convert it to strings, "
         'numbers, lists or dicts; for a DataFrame, use to_dict("records").'
     )
-
-
-__all__ = ("RequestValueError", "environment_strings", "request_value")

@@ -198,6 +198,3 @@ def _is_current(result: _Result, inputs: Any, files: Callable[[], Iterable[Path]
         )
     except Exception:  # noqa: BLE001 - in any doubt, the work is done
         return False
-
-
-__all__ = ("MAX_BYTES", "MAX_MESSAGES", "ResultStore", "RunResults")

@@ -29,6 +29,3 @@ def write_record(folder: Path, record: dict[str, Any]) -> None:
 def read_record(folder: Path) -> dict[str, Any]:
     """Return the record of a run, empty when there is none."""
     return read_json_object(folder / RECORD)
-
-
-__all__ = ("FOLDER_VARIABLE", "HISTORY", "RECORD", "read_record", "write_record")

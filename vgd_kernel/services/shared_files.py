@@ -63,6 +63,3 @@ def _stamp_in(base: Path) -> str:
     with contextlib.suppress(FileNotFoundError):  # the group was dissolved just now
         return str(json.loads(base.read_bytes())["stamp"])
     return ""
-
-
-__all__ = ("base_file", "is_shared", "stamp_of", "wait_until_shared")

@@ -78,6 +78,3 @@ def misreadings(entries: Iterable[Entry], kernel: Software, server: Software) ->
 
 def _types(installation: Software) -> dict[str, dict[str, Any]]:
     return {each["type"]: each for each in installation["types"]}
-
-
-__all__ = ("INSTALLATION_ID", "VERSION", "Software", "differences", "misreadings", "software")

@@ -106,6 +106,3 @@ def _decompress(snapshot: str) -> bytes:
     if not stream.eof:
         raise ValueError(f"it is incomplete or larger than {MAX_VALUE_BYTES / 1e6:g} MB")
     return text
-
-
-__all__ = ("Snapshots", "write_snapshot")

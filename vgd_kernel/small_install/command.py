@@ -74,6 +74,3 @@ def _step(title: str, *command: str | Path) -> None:
     print(f"{title}...", flush=True)  # noqa: T201 - a command line
     if subprocess.run(command, check=False).returncode:  # noqa: S603 - Python and pip
         sys.exit(f"{title} failed. Fix the error above, and run this command again.")
-
-
-__all__ = ("main",)

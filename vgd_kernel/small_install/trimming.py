@@ -68,6 +68,3 @@ def _loaded_size(file: Path) -> int:
         library.seek(segments_at)
         ends = [sum(_SEGMENT.unpack_from(library.read(step))) for _ in range(segments)]
         return int(max(library.tell(), *ends))
-
-
-__all__ = ("remove_tests_and_sources", "strip_libraries", "zip_pip")

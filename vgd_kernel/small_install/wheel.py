@@ -67,6 +67,3 @@ def _small_metadata(text: str) -> str:
     lines = [line for line in lines if not line.startswith(_REQUIRES)]
     lines += (_REQUIRES + line for line in small_requirements(requirements))
     return "\n".join([*lines, "", description])
-
-
-__all__ = ("FULL", "omitted_names", "small_requirements", "write_small_wheel")

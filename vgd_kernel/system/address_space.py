@@ -36,6 +36,3 @@ def save_addresses(environment: Mapping[str, str]) -> None:
     with contextlib.suppress(OSError, AttributeError):  # it is not glibc
         ctypes.CDLL(None).mallopt(_M_ARENA_MAX, 1)
     os.environ.update({name: environment.get(name, value) for name, value in _VARIABLES.items()})
-
-
-__all__ = ("address_limit_bytes", "save_addresses")

@@ -30,6 +30,3 @@ def retry_interrupted_parsing() -> None:
         return parse(*arguments, **options)
 
     ast.parse = retrying
-
-
-__all__ = ("retry_interrupted_parsing",)

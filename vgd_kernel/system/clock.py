@@ -21,9 +21,3 @@ def utc_datetime(time_s: float) -> datetime:
     if sys.platform == "win32":
         return datetime(1970, 1, 1, tzinfo=UTC) + timedelta(seconds=time_s)
     return datetime.fromtimestamp(time_s, UTC)
-
-
-__all__ = (
-    "boot_clock",
-    "utc_datetime",
-)

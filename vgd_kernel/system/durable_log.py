@@ -315,6 +315,3 @@ def _with_checksum(data: bytes) -> bytes:
 
 def _verified(data: bytes, size: int) -> bytes | None:
     return data[:size] if len(data) > size and _with_checksum(data[:size]) == data else None
-
-
-__all__ = ("HEADER_BYTES", "SEGMENT_BYTES", "DurableLog", "LogInUseError", "Record", "is_in_use")

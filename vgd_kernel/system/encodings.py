@@ -116,6 +116,3 @@ def _fit(sample: bytes, encoding: str) -> float:
         pair[0].islower() and pair[1].isupper() for pair in re.findall(r"\w[^\0-\x7f]", text)
     )  # in the middle of a word
     return (0.1 * max(shares) + 0.9 * known - capitals) / letters.total()
-
-
-__all__ = ("detect_encoding", "is_certain", "marked_encoding")

@@ -340,30 +340,3 @@ def locked_folder(folder: Path) -> Iterator[None]:
                 stack.callback(os.close, descriptor)
                 lock_file(descriptor, wait=True)
         yield
-
-
-__all__ = (
-    "BINARY",
-    "CAN_MOVE_OPEN_FILES",
-    "DRAFT_SUFFIX",
-    "anonymous_file",
-    "atomic_writer",
-    "delete_locked",
-    "disk_bytes",
-    "file_stamp",
-    "link_folder",
-    "lock_byte",
-    "lock_file",
-    "locked",
-    "locked_folder",
-    "own_temporary_file",
-    "read_at",
-    "read_json_object",
-    "replace_file",
-    "sync_folder",
-    "sync_tree",
-    "without_links",
-    "write_at",
-    "write_private",
-    "write_whole",
-)

@@ -78,23 +78,3 @@ def use_utf8_streams() -> None:
         for stream in (sys.stdin, sys.stdout, sys.stderr):
             if isinstance(stream, io.TextIOWrapper):
                 stream.reconfigure(encoding="utf-8", errors=stream.errors)
-
-
-__all__ = (
-    "CAN_FORK",
-    "CAN_INTERRUPT_PROGRAMS",
-    "CAN_PASS_SOCKETS",
-    "CAN_REPLACE_PROCESS",
-    "HAS_ELF_LIBRARIES",
-    "HAS_KERNEL_SANDBOX",
-    "HAS_PROCFS",
-    "HAS_USER_IDS",
-    "PLATFORM",
-    "SUPPORTS_SYSTEMD",
-    "is_root",
-    "program_in",
-    "reload_time_zone",
-    "state_home",
-    "usable_cores",
-    "use_utf8_streams",
-)

@@ -196,20 +196,3 @@ class RateLimiter:
         clients[client] = slots
         while len(clients) > MOST_CLIENTS or next(iter(clients.values()))[-1] < now_s:
             clients.popitem(last=False)
-
-
-__all__ = (
-    "ANY_ADDRESS",
-    "LOOPBACK",
-    "RateLimiter",
-    "TooLargeError",
-    "host_name",
-    "is_local_host",
-    "is_loopback",
-    "is_own_origin",
-    "limited",
-    "origin_of",
-    "read_all",
-    "read_limited",
-    "save_limited",
-)

@@ -114,9 +114,3 @@ def file_digest(path: Path) -> str:
     """Return the SHA-256 of what `open_content` reads."""
     with open_content(path) as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
-
-
-__all__ = (
-    "SIDE_FILES", "SQLITE_HEADER", "database_copy", "file_digest", "first_bytes", "is_database",
-    "is_side_file", "open_content", "write_ahead_log",
-)  # fmt: skip

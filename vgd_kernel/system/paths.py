@@ -61,6 +61,3 @@ def split_command(line: str) -> list[str]:
     if sys.platform == "win32":
         words.escape = ""
     return list(words)
-
-
-__all__ = ("file_uri", "is_plain_name", "may_be_inside", "relative_path", "split_command")

@@ -18,7 +18,10 @@ import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from subprocess import DEVNULL, PIPE, STDOUT, TimeoutExpired
+from subprocess import DEVNULL as DEVNULL
+from subprocess import PIPE as PIPE
+from subprocess import STDOUT as STDOUT
+from subprocess import TimeoutExpired as TimeoutExpired
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from vgd_kernel.system.retry import backoff_s
@@ -413,34 +416,3 @@ def signal_name(returncode: int | None) -> str | None:
 def last_lines(output: bytes, count: int = 1) -> str:
     """Return the end of a process's output, which usually says why it failed."""
     return "\n".join(output.decode(errors="replace").strip().splitlines()[-count:])
-
-
-__all__ = (
-    "BROKEN_PIPE",
-    "DEVNULL",
-    "PIPE",
-    "STDOUT",
-    "Process",
-    "Restarts",
-    "TimeoutExpired",
-    "descendants",
-    "describe_exit",
-    "end_children",
-    "end_tree",
-    "kill_all",
-    "kill_group",
-    "last_lines",
-    "lifeline",
-    "pid_exists",
-    "replace_process",
-    "run",
-    "runs",
-    "signal_child",
-    "signal_name",
-    "signal_program",
-    "spawn",
-    "start",
-    "start_time_s",
-    "venv_python",
-    "wait_or_kill",
-)

@@ -33,6 +33,3 @@ def parse_retry_after(header: str, now_s: float) -> float | None:
         return max(0.0, mktime_tz(date) - now_s) if date else None
     except (ValueError, OverflowError):
         return None
-
-
-__all__ = ("backoff_s", "parse_retry_after")

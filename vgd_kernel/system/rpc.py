@@ -119,6 +119,3 @@ class PendingRequests:
         """Cancel every request."""
         for future in self._futures.values():
             future.cancel()
-
-
-__all__ = ("FramedStream", "PendingRequests", "framed", "read_framed", "take_frames")

@@ -119,13 +119,3 @@ if sys.platform == "win32":
             return bool(_winapi.PeekNamedPipe(msvcrt.get_osfhandle(pipe))[0])
         except BrokenPipeError:
             return True
-
-
-__all__ = (
-    "Selector",
-    "poller",
-    "selector_of",
-    "wait_for_end_of_input",
-    "wait_for_pipes",
-    "wait_for_sockets",
-)

@@ -159,16 +159,3 @@ def on_stop_request(stop: Callable[[], None]) -> None:
         except NotImplementedError:
             handle_signal(number, request_stop)
             wake()
-
-
-__all__ = (
-    "INTERRUPT",
-    "KILL",
-    "handle_signal",
-    "on_stop_request",
-    "send_signal",
-    "signal_main_thread",
-    "start_cpu_ticks",
-    "stop_cpu_ticks",
-    "treat_termination_as_interrupt",
-)

@@ -99,14 +99,3 @@ def private_connector(address: str) -> aiohttp.BaseConnector:
     if sys.platform == "win32":
         return aiohttp.NamedPipeConnector(address)
     return aiohttp.UnixConnector(address)
-
-
-__all__ = (
-    "allow_rebinding",
-    "connect_privately",
-    "interface_addresses",
-    "keep_alive",
-    "pipe_address",
-    "private_address",
-    "private_connector",
-)

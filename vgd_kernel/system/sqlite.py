@@ -383,9 +383,3 @@ def _advice(error: Exception) -> str:
                 "restore it from a backup."
             )
     return "this user must be able to read and write the file. Check its permissions and the path."
-
-
-__all__ = (
-    "ERASE", "Database", "Sequencer", "Statement", "UnwritableError", "connect",
-    "erase_old_content", "lock", "opened",
-)  # fmt: skip

@@ -70,6 +70,3 @@ def _register() -> str | None:
     shared.other_methods = own.other_methods  # those of sqlite3 may be unable to load extensions
     shared.szOsFile, shared.pAppData, shared.xOpen = theirs.szOsFile, theirs.pAppData, theirs.xOpen
     return _NAME
-
-
-__all__ = ("locks_are_shared", "shared_vfs")

@@ -103,6 +103,3 @@ async def every(
             if not log_failure:
                 raise
             logger.exception("%s", log_failure)
-
-
-__all__ = ("TaskSet", "awake_timeout", "cancel_and_wait", "every")

@@ -67,6 +67,3 @@ def follow(path: str) -> None:
     """Move this thread to the working directory of the thread that it works for."""
     if path != directory():
         change(path)
-
-
-__all__ = ("change", "directory", "follow", "is_supported")

@@ -15,6 +15,3 @@ def thread_stack_bytes() -> int:
         libc.pthread_attr_getstacksize(attributes, ctypes.byref(size))
         libc.pthread_attr_destroy(attributes)
     return size.value
-
-
-__all__ = ("thread_stack_bytes",)

@@ -34,6 +34,3 @@ def _clearing(method: Callable[..., Any]) -> Callable[..., Any]:
             raise
 
     return call
-
-
-__all__ = ("isolate_tls_errors",)

@@ -89,6 +89,3 @@ class CaseResults(tuple[CaseResult, ...]):
             for result in self
         )
         return f"<table>{rows}</table><p>{self.summary}</p>"
-
-
-__all__ = ("CaseResult", "CaseResults")

@@ -103,6 +103,3 @@ class VirtualClock:
         """Run everything that is ready on the event loop, without advancing the clock."""
         for _ in range(TURNS):
             await asyncio.sleep(0)
-
-
-__all__ = ("VirtualAlarm", "VirtualClock")

@@ -31,6 +31,3 @@ def _companions() -> Companions:
     from vgd_kernel.settings import whole_environment
 
     return FunctionCompanions(whole_environment().get("VGD_NODE", ""))
-
-
-__all__ = ("engines",)

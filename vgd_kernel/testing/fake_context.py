@@ -395,6 +395,3 @@ def _recording_port(messages: list[Message]) -> Port:
     port = Port((inbox,), 0, extend=extend, new_id=CellType(None))
     port.pass_on()
     return port
-
-
-__all__ = ("FakeContext",)

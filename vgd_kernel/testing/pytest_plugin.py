@@ -69,6 +69,3 @@ class FlowItem(pytest.Item):
     def reportinfo(self) -> tuple[Path, None, str]:
         """Return where the test stands, for reports."""
         return self.path, None, f"{self.path.name}: {self.name}"
-
-
-__all__ = ("FlowFile", "FlowItem", "pytest_collect_file")

@@ -74,6 +74,3 @@ def differences(before: Recording, now: Recording) -> dict[str, tuple[str, ...]]
         if told:
             found[node] = told
     return found
-
-
-__all__ = ("differences", "replay")

@@ -219,6 +219,3 @@ def _refuse_unfinished(run: Run, document: FlowDocument, named: set[str]) -> Non
     )
     if unfinished:
         raise FlowInvalidError(unfinished)
-
-
-__all__ = ("CASE_TIMEOUT_S", "GRACE_S", "LONGEST_S", "run_case", "run_cases")

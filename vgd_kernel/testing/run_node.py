@@ -124,6 +124,3 @@ async def run_node(
     finally:
         await run.stop()
     return outcome
-
-
-__all__ = ("NODE_ID", "NodeOutcome", "run_node")

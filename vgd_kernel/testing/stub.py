@@ -58,6 +58,3 @@ def with_stubs(document: FlowDocument, stubs: Mapping[str, Iterable[Message]]) -
             answers = [dict(answer) for answer in stubs[entry["id"]]]
             entries[index] = {**kept, "type": Stub.spec.type, "answers": answers}
     return FlowDocument(entries)
-
-
-__all__ = ("Stub", "with_stubs")

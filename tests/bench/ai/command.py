@@ -11,5 +11,3 @@ PARTS: dict[str, Measure] = {"ai-chat": first_token_rows, "ai-graph": graph_step
 """Part to what measures it."""
 
 ABOUT = "Medians on {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

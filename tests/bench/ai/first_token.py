@@ -97,6 +97,3 @@ async def _bare_s(create, turns) -> float:
 
 def _is_text(event) -> bool:
     return bool(getattr(event, "choices", None)) or getattr(event, "type", "").endswith("_delta")
-
-
-__all__ = ("first_token_rows",)

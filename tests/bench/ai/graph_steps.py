@@ -106,6 +106,3 @@ async def _pairs_s(durability: str, folder: Path | None, count: int) -> list[tup
             pairs.append((between - began, time.perf_counter() - between))
             assert results.pop() == state["msg"]["payload"] == STEPS
     return pairs[WARM_UP:]
-
-
-__all__ = ("graph_step_rows",)

@@ -97,5 +97,3 @@ def score_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
 
 PARTS: dict[str, Measure] = {"assistant": score_rows}
 ABOUT = "Solved tasks."
-
-__all__ = ("ABOUT", "PARTS")

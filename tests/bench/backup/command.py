@@ -113,5 +113,3 @@ PARTS: dict[str, Measure] = {"backup-usual": usual_rows, "backup-large": large_r
 """Part to what measures it."""
 
 ABOUT = "Whole commands, Python's start included, on {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

@@ -56,6 +56,3 @@ def measure_canvas(
     if readme is not None:
         put_table(readme, "canvas", table(output, "the canvas", ABOUT))
     return 0
-
-
-__all__ = ("PARTS", "measure_canvas")

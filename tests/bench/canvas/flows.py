@@ -62,6 +62,3 @@ def busy_flow(chains: int, rate: int) -> list[dict[str, Any]]:
             place = {"x": 120 + column * STEP_X, "y": y}
             entries.append({"id": name, "z": "tab", "name": name, **place, "wires": wires, **body})
     return entries
-
-
-__all__ = ("busy_flow", "large_flow")

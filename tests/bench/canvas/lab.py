@@ -149,6 +149,3 @@ def _open(browser: Browser, server: Lab, name: str) -> tuple[Page, Locator]:
     editor = page.get_by_test_id("flow-editor").first
     editor.locator(".react-flow__node").first.wait_for()
     return page, editor
-
-
-__all__ = ("lab_rows",)

@@ -66,6 +66,3 @@ def _serve(route: Route) -> None:
         route.fulfill(path=file)
     else:
         route.fulfill(status=404)
-
-
-__all__ = ("page_rows",)

@@ -61,6 +61,3 @@ def _start(browser: Browser) -> float:
             page.context.close()
             process.terminate()  # make hands it on
             process.wait(PATIENCE_S)
-
-
-__all__ = ("start_rows",)

@@ -23,6 +23,3 @@ ABOUT = (
     "Medians on {machine[cpu]}, {machine[cores]} cores, Python {machine[python]}: server and "
     "workers are processes of this one machine."
 )
-
-
-__all__ = ("ABOUT", "PARTS")

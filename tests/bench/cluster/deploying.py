@@ -60,6 +60,3 @@ def _flow(name: str) -> list[dict[str, Any]]:
             for number, body in enumerate(bodies)
         ),
     ]
-
-
-__all__ = ("deploying_rows",)

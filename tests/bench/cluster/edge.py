@@ -53,6 +53,3 @@ async def _idle_mb() -> float:
             return float(psutil.Process(worker.pid).memory_info().rss) / 1e6
         finally:
             processes.end()
-
-
-__all__ = ("edge_rows",)

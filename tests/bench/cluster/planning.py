@@ -70,6 +70,3 @@ def _card(number: int) -> WorkerCard:
         version="1",
         pid=number,
     )
-
-
-__all__ = ("planning_rows",)

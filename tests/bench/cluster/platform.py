@@ -21,6 +21,3 @@ async def own_cluster(workers: int) -> AsyncIterator[Deployments]:
             service = platform.deployments
             await until(lambda: len(service.workers()["workers"]) == workers)
             yield service
-
-
-__all__ = ("own_cluster",)

@@ -52,6 +52,3 @@ async def _outage_s(number: signal.Signals) -> float:
         away = time.time()
         await until(lambda: bool(ticks_after(away)))
         return ticks_after(away)[0] - away
-
-
-__all__ = ("recovering_rows",)

@@ -60,5 +60,3 @@ ABOUT = (
     "From the start of a flow, Node.js included, to its expected result; on {machine[cpu]}, "
     "{machine[cores]} cores."
 )
-
-__all__ = ("ABOUT", "PALETTE", "PARTS", "add_packages")

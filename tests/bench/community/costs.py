@@ -204,5 +204,3 @@ PARTS: dict[str, Measure] = {"packages": cost_rows}
 """Part to what measures it."""
 
 ABOUT = "Medians of rounds in turns, over all processes; on {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

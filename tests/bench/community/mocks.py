@@ -140,6 +140,3 @@ def home_assistant(
 
     with _serving(serve(session, "127.0.0.1", 0)) as port:
         yield port
-
-
-__all__ = ("home_assistant", "mail_server", "web_server")

@@ -121,6 +121,3 @@ class Trial(ExitStack):
     def hears(self, socket: ClientConnection, text: str) -> None:
         """Read frames until one has a text in it."""
         self.until(lambda: text in str(socket.recv(LIMIT_S)))
-
-
-__all__ = ("Trial",)

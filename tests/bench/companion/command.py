@@ -85,5 +85,3 @@ PARTS: dict[str, Measure] = {"companion": companion_rows}
 """Part to what measures it."""
 
 ABOUT = "Medians on {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

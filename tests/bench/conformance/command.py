@@ -22,5 +22,3 @@ PARTS: dict[str, Measure] = {
 """Part to what measures it."""
 
 ABOUT = "Counts, and medians on {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

@@ -81,6 +81,3 @@ def javascript_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             print(f"  saw {seen!r}; expected {expected!r}")
         title = f"{name} server of the JavaScript SDK: wrong answers"
         yield Row(title, "answers", len(wrong), 1, len(wrong), len(pairs))
-
-
-__all__ = ("javascript_rows", "listening")

@@ -34,6 +34,3 @@ def npm_kit(name: str, *packages: str) -> Path:
         subprocess.run([node(), npm, "install", *options, *packages], cwd=folder, check=True)
         stamp.write_text(listed)
     return folder / "node_modules"
-
-
-__all__ = ("node", "npm_kit", "on_loopback")

@@ -68,6 +68,3 @@ def client_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     for version in VERSIONS:
         names = scenarios("client", version)[: 1 if quick else None]
         yield suite_row("client", version, names, "--command", command, "--timeout", "120000")
-
-
-__all__ = ("VERSIONS", "client_rows", "run_scenario", "scenarios", "suite_row")

@@ -236,6 +236,3 @@ def served(flow: Flow, name: str) -> Iterator[str]:
             yield url
         if "Traceback" in (text := "\n".join(server.lines)):
             print(text[text.index("Traceback") - 200 :][:4000])
-
-
-__all__ = ("Drawing", "a2a_flow", "mcp_flow", "served")

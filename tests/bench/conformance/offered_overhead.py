@@ -115,8 +115,6 @@ def _a2a_app() -> Any:
     return Starlette(routes=create_jsonrpc_routes(handler, "/a2a"))
 
 
-__all__ = ("offer_overhead_rows",)
-
 if __name__ == "__main__":
     import uvicorn
 

@@ -102,6 +102,3 @@ def javascript_client_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]
             print(f"  saw {seen!r}; expected {expected!r}")
         title = f"{name} client of the JavaScript SDK: wrong answers"
         yield Row(title, "answers", len(wrong), 1, len(wrong), len(pairs))
-
-
-__all__ = ("a2a_rows", "javascript_client_rows", "mcp_server_rows")

@@ -118,7 +118,5 @@ def _serve(kind: str, port: str = "0") -> None:
         threading.Event().wait()
 
 
-__all__ = ("overhead_rows",)
-
 if __name__ == "__main__":
     _serve(*sys.argv[1:])

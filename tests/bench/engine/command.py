@@ -57,6 +57,3 @@ def measure_rows(
     output.parent.mkdir(parents=True, exist_ok=True)
     output.write_text(json.dumps(report, indent=2) + "\n", encoding="utf-8")
     out(f"\nwritten to {output}\n")
-
-
-__all__ = ("PARTS", "Measure", "measure_rows")

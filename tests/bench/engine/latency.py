@@ -125,6 +125,3 @@ def _source(number: int) -> list[dict[str, Any]]:
         {"id": tab, "type": "tab"},
         *({"id": id, "z": tab, **body, "wires": targets} for id, body, targets in nodes),
     ]
-
-
-__all__ = ("latency_rows", "many_flows_rows")

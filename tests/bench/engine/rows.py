@@ -70,6 +70,3 @@ async def started(entries: list[dict[str, Any]]) -> Run:
 def repeated(work: Callable[[], Coroutine[Any, Any, Any]], repetitions: int) -> list[Any]:
     """Return the results of some runs, each on a loop of its own."""
     return [asyncio.run(work()) for _ in range(repetitions)]
-
-
-__all__ = ("BODIES", "BURST", "Row", "chain", "repeated", "row", "started")

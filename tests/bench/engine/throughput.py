@@ -106,6 +106,3 @@ def _mixed(number: int) -> list[dict[str, Any]]:
         {"id": tab, "type": "tab"},
         *({"id": id, "z": tab, **body, "wires": targets} for id, body, targets in nodes),
     ]
-
-
-__all__ = ("chain_rows", "fanout_rows", "runtime_rows")

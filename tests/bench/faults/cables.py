@@ -93,6 +93,3 @@ class Cables:
         for server in self._servers:
             server.cancel()
         await asyncio.gather(*self._servers, return_exceptions=True)
-
-
-__all__ = ("Cables",)

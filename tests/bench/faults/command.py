@@ -34,6 +34,3 @@ async def _play_all(seeds: range) -> dict[str, list[float]]:
                 assert not found, found
                 print(f"{len(trial.arrived()):,} messages, none lost, all in order")
     return taken
-
-
-__all__ = ("fault_rows",)

@@ -144,6 +144,3 @@ async def play(trial: Trial, seed: int, faults: Sequence[Fault] = FAULTS) -> dic
         taken[fault.name] = await fault.make(trial, rng)
         print(f"{fault.name:40}{taken[fault.name]:8.2f} s", flush=True)
     return taken
-
-
-__all__ = ("FAULTS", "Fault", "play")

@@ -105,6 +105,3 @@ def may_be_made() -> bool:
             return True
     except (OSError, AssertionError):
         return False
-
-
-__all__ = ("Islands", "may_be_made")

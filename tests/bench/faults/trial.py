@@ -240,6 +240,3 @@ class Trial:
     def _all_arrived(self) -> bool:
         last = self.lives()[-1]
         return any(id == (last.id, last.sent) for id, _, _ in reversed(self.arrived()[-1000:]))
-
-
-__all__ = ("NAME", "STATIONS", "Trial", "flow")

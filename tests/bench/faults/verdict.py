@@ -60,6 +60,3 @@ def complaints(
         if old.ended_s > new.began_s + overlap_s:
             found.append(f"two sources ran at once for {old.ended_s - new.began_s:.3f} s")
     return found
-
-
-__all__ = ("Id", "Life", "complaints")

@@ -15,5 +15,3 @@ PARTS: dict[str, Measure] = {
 """Part to what measures it."""
 
 ABOUT = "Medians and worst cases on {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

@@ -66,6 +66,3 @@ def _job(notebook: Path, folder: Path) -> float:
     running = runner.run(notebook, {"n": 9}, run="r", folder=folder, progress=lambda _: None)
     asyncio.run(running)
     return time.monotonic() - began
-
-
-__all__ = ("notebook_rows",)

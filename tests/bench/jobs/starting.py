@@ -98,6 +98,3 @@ async def _rest(seconds: float) -> float:
         used, began = time.process_time(), time.monotonic()
         await asyncio.sleep(seconds)
         return 100 * (time.process_time() - used) / (time.monotonic() - began)
-
-
-__all__ = ("busy_table", "idle_rows", "starting_rows")

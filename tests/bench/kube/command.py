@@ -19,5 +19,3 @@ ABOUT = (
     "One run each, on {machine[cpu]}, {machine[cores]} cores: a real API server with its "
     "controllers, and processes for pods. Of 100 pods, 99 are only reported as ready."
 )
-
-__all__ = ("ABOUT", "PARTS")

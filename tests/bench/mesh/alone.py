@@ -262,6 +262,3 @@ def _take_address(islands: Islands) -> str:
     (interface,) = json.loads(_ip(islands, "-json", "-4", "addr", "show", "dev", "eth0"))
     _ip(islands, "addr", "flush", "dev", "eth0")
     return interface["addr_info"][0]["local"].rpartition(".")[0] + ".77/24"
-
-
-__all__ = ("Outcome", "alone_rows", "trial")

@@ -34,6 +34,3 @@ ABOUT = (
     "On {machine[cpu]}, {machine[cores]} cores, Python {machine[python]}: servers, etcd and "
     "workers are processes of this one machine."
 )
-
-
-__all__ = ("ABOUT", "PARTS")

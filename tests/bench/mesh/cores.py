@@ -161,6 +161,3 @@ def plan_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         yield middle_of(f"{name}: nodes in the fullest process", "%", 10, fullest)
         yield middle_of(f"{name}: above the best plan", "%", 5, above_best)
         yield middle_of(f"{name}: planning", "ms", 2 * tabs, planning_ms)
-
-
-__all__ = ("plan_rows", "speed_rows")

@@ -124,6 +124,3 @@ def many_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         yield single(
             f"{count} members: false failure reports, joining and {calm_s} s", "", 1, len(wrongly)
         )
-
-
-__all__ = ("five_rows", "many_rows")

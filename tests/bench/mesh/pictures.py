@@ -42,6 +42,3 @@ def plant(workers: int, time: float) -> Picture:
             for other in heard[max(2, index + 1) : index + 4]
         ]
     return Picture(time, (hub, *heard, apart, peer), tuple(links), has_gossip=True)
-
-
-__all__ = ("plant",)

@@ -140,6 +140,3 @@ async def _cuts(count: int) -> list[Row]:
 def relay_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     """Cut and mend the path several times."""
     yield from asyncio.run(_cuts(2 if quick else 2 * repetitions))
-
-
-__all__ = ("relay_rows", "relay_scene")

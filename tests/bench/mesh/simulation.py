@@ -122,6 +122,3 @@ def simulated_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         yield single(
             f"{name}: false failure reports", "", 1, sum(s.is_buried_alive() for s in swarms)
         )
-
-
-__all__ = ("Swarm", "simulated_rows")

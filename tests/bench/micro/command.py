@@ -47,6 +47,3 @@ def _row(found: dict[str, Any]) -> dict[str, Any]:
     scale = 1e9 / found["extra_info"].get("per", 1)
     numbers = {name: round(found["stats"][key] * scale, 2) for name, key in STATISTICS.items()}
     return {"name": "-".join(values), "unit": "ns", **numbers}
-
-
-__all__ = ("PART", "measure_micro")

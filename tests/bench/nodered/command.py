@@ -56,6 +56,3 @@ def compare(wanted: Wanted) -> int:
     if wanted.readme is not None:
         put_table(wanted.readme, text)
     return len(contest.failures)
-
-
-__all__ = ("Wanted", "compare")

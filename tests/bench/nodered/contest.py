@@ -126,6 +126,3 @@ def rows_of(name: str, unit: str, values: Values) -> Iterator[Row]:
             if suffix in base:
                 theirs, ours = statistics.median(base[suffix]), statistics.median(numbers)
                 yield row(f"{name}{suffix}{ending}", unit, theirs, ours)
-
-
-__all__ = ("FAILURES", "Contest", "Contestant", "Measure", "Values", "Vary", "keep", "rows_of")

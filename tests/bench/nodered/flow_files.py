@@ -98,6 +98,3 @@ def with_change(flow: Flow, value: str) -> Flow:
     changed = next(index for index, entry in enumerate(flow) if entry["type"] == "change")
     rule = flow[changed]["rules"][0] | {"to": value}
     return [*flow[:changed], flow[changed] | {"rules": [rule]}, *flow[changed + 1 :]]
-
-
-__all__ = ("Flow", "names", "read", "tabs", "with_broker", "with_change")

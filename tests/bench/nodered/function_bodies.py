@@ -75,5 +75,3 @@ WITH_MODULES: tuple[tuple[str, str], ...] = (
     ("crypto", "msg.uuid = crypto.randomUUID();"),
 )
 """A module, and what a body does with it before it returns its message."""
-
-__all__ = ("ORDINARY", "WITH_MODULES")

@@ -50,6 +50,3 @@ def install() -> Installation:
     said = subprocess.run([node, "--version"], capture_output=True, text=True, check=True).stdout
     version = json.loads((red / "package.json").read_text("utf-8"))["version"]
     return Installation(node, red / "red.js", said.strip().removeprefix("v"), version)
-
-
-__all__ = ("Installation", "install")

@@ -162,6 +162,3 @@ def with_python(entries: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
         }
         for entry in entries
     ]
-
-
-__all__ = ("BODIES", "in_python", "with_python")

@@ -192,16 +192,3 @@ def put_table(readme: Path, text: str) -> None:
     if not mark or not closing:
         raise ValueError(f"saw no {begin.strip()} and {end} in {readme}; put both lines there.")
     readme.write_text(f"{before}{begin}\n{text}\n\n{end}{after}", encoding="utf-8")
-
-
-__all__ = (
-    "GOALS",
-    "PYTHON_GOALS",
-    "SMALLER_IS_BETTER",
-    "Goal",
-    "Results",
-    "Row",
-    "put_table",
-    "row",
-    "table",
-)

@@ -310,6 +310,3 @@ class VgdInUserDirectory(Vgd):
         """Write a settings.js, and return the command."""
         (folder / "settings.js").write_text("module.exports = {};", "utf-8")
         return super().command(folder, port)
-
-
-__all__ = ("HOST", "NodeRed", "Runtime", "RuntimeFailedError", "Vgd", "VgdInUserDirectory")

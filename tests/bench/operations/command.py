@@ -19,5 +19,3 @@ PARTS: dict[str, Measure] = {
 """Part to what measures it; every name begins with ``operations-``."""
 
 ABOUT = "Medians, counts and worst cases on {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

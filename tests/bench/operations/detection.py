@@ -164,5 +164,3 @@ def water_flow() -> list[tuple[float, float]]:
 
 
 PARTS: dict[str, Measure] = {"operations-detection": detection_rows, "operations-water": water_rows}
-
-__all__ = ("PARTS", "RIVER", "alarms", "lead", "water_flow")

@@ -59,5 +59,3 @@ def rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 
 PARTS: dict[str, Measure] = {"operations-history": rows}
-
-__all__ = ("PARTS",)

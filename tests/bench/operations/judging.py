@@ -174,6 +174,3 @@ def _poisson(rng: random.Random, mean: float) -> int:
     while product > limit:
         count, product = count + 1, product * rng.random()
     return count
-
-
-__all__ = ("BASE_RATE", "FAULTS", "SHAPES", "is_stopped", "simulate")

@@ -118,6 +118,3 @@ def account(folder: Path) -> Account | None:
             newest[key] = max(number, newest.get(key, -1))
     versions = Counter(version for *_, version in lines)
     return Account(sent, sent - len(seen), len(lines) - len(seen), late, versions)
-
-
-__all__ = ("Account", "account", "handled", "numbered_flow")

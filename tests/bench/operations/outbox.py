@@ -81,5 +81,3 @@ def outbox_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 
 PARTS: dict[str, Measure] = {"operations-outbox": outbox_rows}
-
-__all__ = ("PARTS",)

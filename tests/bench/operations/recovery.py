@@ -60,5 +60,3 @@ async def _outage_s(service: Deployments) -> float:
 
 
 PARTS: dict[str, Measure] = {"operations-recovery": recovery_rows}
-
-__all__ = ("PARTS",)

@@ -84,5 +84,3 @@ def rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 
 PARTS: dict[str, Measure] = {"operations-retention": rows}
-
-__all__ = ("PARTS",)

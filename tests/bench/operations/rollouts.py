@@ -144,5 +144,3 @@ def judging(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 
 PARTS: dict[str, Measure] = {"operations-shifting": shifting, "operations-judging": judging}
-
-__all__ = ("PARTS",)

@@ -94,5 +94,3 @@ def overview_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 
 PARTS: dict[str, Measure] = {"operations-series": store_rows, "operations-overview": overview_rows}
-
-__all__ = ("PARTS",)

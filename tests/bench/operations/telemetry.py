@@ -121,5 +121,3 @@ def rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 
 PARTS: dict[str, Measure] = {"operations-telemetry": rows}
-
-__all__ = ("PARTS",)

@@ -88,6 +88,3 @@ def _drift(rng: np.random.Generator, count: int, memory: float, spread: float) -
     """Return noise of which each value keeps a share of the one before."""
     shocks = rng.standard_normal(count) * spread * (1 - memory**2) ** 0.5
     return np.convolve(shocks, memory ** np.arange(200))[:count]
-
-
-__all__ = ("DAY", "DAYS", "DISK_LIMIT", "MEMORY_LIMIT", "QUEUE_LIMIT", "Trace", "generate")

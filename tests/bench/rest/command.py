@@ -68,5 +68,3 @@ async def _ask(place: ServerPlace, count: int) -> tuple[list[float], float]:
 
 
 PARTS: dict[str, Measure] = {"rest": rest_rows}
-
-__all__ = ("PARTS", "rest_rows")

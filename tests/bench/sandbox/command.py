@@ -125,5 +125,3 @@ ABOUT = (
     "time or memory; a plain subprocess 80 ms, 16 MB, 9 us, unconfined; pydantic-monty 1.4 11 ms, "
     "20 MB, 54 us, without pandas; Pyodide in Node.js 2.4 s, 164 MB, 12 us, with an open network."
 )
-
-__all__ = ("ABOUT", "PARTS")

@@ -28,6 +28,3 @@ class Program:
     node: Mapping[str, Any]
     named: str = ""
     payload: Any = None
-
-
-__all__ = ("Program",)

@@ -103,5 +103,3 @@ PROGRAMS = (
     ),
     _program("signal a process", "processes", "process.kill(@PID@);", "process"),
 )
-
-__all__ = ("PROGRAMS",)

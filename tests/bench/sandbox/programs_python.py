@@ -172,5 +172,3 @@ PROGRAMS = (
     *(Program(name, "files", node) for name, node in _OTHER_WAYS.items()),
     *(Program(name, "nodes", node, "The sandbox refused") for name, node in _NODES.items()),
 )
-
-__all__ = ("PROGRAMS",)

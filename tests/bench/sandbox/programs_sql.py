@@ -66,5 +66,3 @@ PROGRAMS = (
     _server("a socket", "network", "postgresql:///x?host=@OUTSIDE@"),
     _server("a file by URL", "files", "sqlite:///@OUTSIDE@/new.db"),
 )
-
-__all__ = ("PROGRAMS",)

@@ -108,5 +108,3 @@ def series_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 PARTS: dict[str, Measure] = {"series": series_rows}
 
 ABOUT = "Forecast ratios are geometric means over the series; lower is better."
-
-__all__ = ("ABOUT", "PARTS")

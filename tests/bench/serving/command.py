@@ -103,5 +103,3 @@ PARTS: dict[str, Measure] = {"serving": serving_rows}
 """Part to what measures it."""
 
 ABOUT = "Medians on {machine[cpu]}, {machine[cores]} cores, which server and wrk share."
-
-__all__ = ("ABOUT", "PARTS")

@@ -192,5 +192,3 @@ PARTS: dict[str, Measure] = {"sql": sql_rows, "sql-tables": table_rows}
 """Part to what measures it."""
 
 ABOUT = "Medians on {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

@@ -129,5 +129,3 @@ def stream_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 PARTS: dict[str, Measure] = {"streams": stream_rows}
 
 ABOUT = "Means, and lower is better. On {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

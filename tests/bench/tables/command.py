@@ -121,5 +121,3 @@ PARTS: dict[str, Measure] = {"tables": table_rows}
 """Part to what measures it."""
 
 ABOUT = "One run of each question on {machine[cpu]}, {machine[cores]} cores."
-
-__all__ = ("ABOUT", "PARTS")

@@ -107,6 +107,3 @@ def table(report: dict) -> str:
         result = f"{size_mb} MB, {verdict} | {origin([report['edge_stamp']], cpu)}"
     lines.append(f"| an idle edge worker with an embedding model < {GOAL_MB} MB | {result} |")
     return "\n".join(lines)
-
-
-__all__ = ("PARTS", "measure_vectors")

@@ -89,5 +89,3 @@ def wire_rows(repetitions: int, scale: int) -> Iterator[Row]:
 
 
 PARTS: dict[str, Measure] = {"wires": wire_rows}
-
-__all__ = ("PARTS", "Pair", "ask", "joined", "wire_rows", "worker")

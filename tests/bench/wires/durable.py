@@ -65,5 +65,3 @@ def _without_crossing(previous: str, repetitions: int, count: int) -> Row:
 
 
 PARTS: dict[str, Measure] = {"crossing": crossing_rows}
-
-__all__ = ("ABOUT", "PARTS")

@@ -18,7 +18,7 @@ import pytest
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.backup import restoring, sealing
 from vgd_kernel.features.backup.cli.archives import places_of
-from vgd_kernel.features.backup.contents import is_root, of_folder
+from vgd_kernel.features.backup.contents import of_folder
 from vgd_kernel.features.backup.manifest import MANIFEST, BackupError
 from vgd_kernel.features.backup.plans import read_plan
 from vgd_kernel.features.backup.reading import open_archive
@@ -42,6 +42,7 @@ from vgd_kernel.services.states.moving import settle
 from vgd_kernel.services.states.origin import read_origin
 from vgd_kernel.services.store import Store
 from vgd_kernel.settings import Settings
+from vgd_kernel.system.host import is_root
 
 
 def serve(folder, state=None):

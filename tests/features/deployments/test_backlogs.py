@@ -8,10 +8,12 @@ import pytest_asyncio
 from servers import settings_of
 from waiting import until
 
-from vgd_kernel.app import Platform, runtime_services
+from vgd_kernel.app import Platform
+from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.control import backlogs as book
 from vgd_kernel.features.deployments.wires import backlogs
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
+from vgd_kernel.features.deployments.worker.worker import host_flows
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import installed
 
 pytestmark = pytest.mark.asyncio

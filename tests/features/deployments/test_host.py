@@ -18,8 +18,8 @@ from vgd_kernel.features.deployments.wires import Exchange, Peer
 from vgd_kernel.features.deployments.worker import host as hosting
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.hosted import Order
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
+from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.recording import MAX_RECORD_BYTES, PENDING_EVENTS
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, WorkerLostError

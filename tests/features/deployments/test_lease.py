@@ -15,7 +15,8 @@ from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.vitals import keep_beating
 from vgd_kernel.features.deployments.worker import endpoint
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+from vgd_kernel.features.deployments.worker.worker import serve
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry, installed
 
 

@@ -10,7 +10,7 @@ from waiting import until
 
 from vgd_kernel.features.deployments.planner import REPLICA_LABEL, Ask, Seat, plan
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.hosted import Order
+from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.readiness import Readiness, drain
 from vgd_kernel.model import installed
 from vgd_kernel.model.network import HttpServer

@@ -10,22 +10,24 @@ from ports import closed_port
 from waiting import until
 
 import vgd_kernel as vgd
-from vgd_kernel.app import runtime_services, start_run
+from vgd_kernel.app import start_run
 from vgd_kernel.engine import RunOptions
+from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.control import orders
-from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.states import StateBook, to_rows
 from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.state import StateTable
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
+from vgd_kernel.features.deployments.worker.worker import host_flows
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.contexts.encoding import decode
 from vgd_kernel.services.store import Store
+from vgd_kernel.system.clock import boot_clock
 
 pytestmark = pytest.mark.asyncio
 

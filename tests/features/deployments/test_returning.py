@@ -14,7 +14,8 @@ from vgd_kernel.features.deployments.worker import autonomy
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.returning import knock
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+from vgd_kernel.features.deployments.worker.worker import serve
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.security.authority import Authority

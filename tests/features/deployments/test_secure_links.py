@@ -13,7 +13,8 @@ from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.pulse import listen_to_pulse
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+from vgd_kernel.features.deployments.worker.worker import serve
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.errors import PlatformError, WorkerLostError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard

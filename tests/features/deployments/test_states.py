@@ -11,7 +11,7 @@ from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.hosted import Order
+from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
 from vgd_kernel.model.expand import expand
 from vgd_kernel.model.placement import Placement

@@ -9,7 +9,8 @@ from ports import closed_port
 
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.trust import Trust
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+from vgd_kernel.features.deployments.worker.worker import serve
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.security.authority import Authority

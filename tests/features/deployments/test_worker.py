@@ -12,7 +12,8 @@ from ports import closed_port
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.worker import worker
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+from vgd_kernel.features.deployments.worker.worker import serve
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.cluster.addresses import local_address
 from vgd_kernel.services.cluster.card import WorkerCard, describe_labels

@@ -15,7 +15,8 @@ from waiting import until
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.worker.home import Home
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+from vgd_kernel.features.deployments.worker.worker import serve
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.features.devices import clones
 from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.features.monitoring.alerting.book import AlertBook

@@ -14,7 +14,8 @@ from wheels import wheel
 from vgd_kernel.features.deployments.bundling import Bundling
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
+from vgd_kernel.features.deployments.worker.worker import host_flows
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.prepared import Prepared
 from vgd_kernel.features.environments.settings import EnvironmentSettings

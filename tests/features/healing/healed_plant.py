@@ -6,8 +6,10 @@ from contextlib import AsyncExitStack
 from servers import settings_of
 from waiting import until, until_value
 
-from vgd_kernel.app import Platform, runtime_services
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
+from vgd_kernel.app import Platform
+from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.deployments.worker.worker import host_flows
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import installed
 
 

@@ -5,11 +5,12 @@ import json
 import pytest
 from rounds import Loop, flow, working
 
-from vgd_kernel.features.healing.forecasts import Forecast, Trend
+from vgd_kernel.features.healing.forecasts import Forecast
 from vgd_kernel.features.healing.incidents import Incident
 from vgd_kernel.features.healing.machine import Apply, Undone
 from vgd_kernel.features.healing.predicting import Outlook
 from vgd_kernel.features.healing.readings import CircuitReading, WorkerReading
+from vgd_kernel.model.trends import Trend
 
 STUCK, WELL = flow(failing=1.0), flow()
 HOUR = 720

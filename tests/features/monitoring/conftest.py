@@ -7,7 +7,8 @@ import pytest_asyncio
 from ports import closed_port
 from servers import run_platform
 
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows, settled
+from vgd_kernel.features.deployments.worker.worker import host_flows
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions, settled
 from vgd_kernel.model.registry import installed
 
 

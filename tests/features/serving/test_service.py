@@ -11,11 +11,12 @@ from serving.graphs import network
 from waiting import until
 
 import vgd_kernel as vgd
-from vgd_kernel.app import runtime_services
 from vgd_kernel.engine import RunOptions
+from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
+from vgd_kernel.features.deployments.worker.worker import host_flows
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.features.serving.nodes._column import CHUNK_ROWS
 from vgd_kernel.features.serving.nodes.predict import Predict

@@ -13,8 +13,8 @@ from sklearn.model_selection import GridSearchCV
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import OneHotEncoder
 
-from vgd_kernel.app import runtime_services
 from vgd_kernel.engine import RunOptions
+from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.features.serving.nodes.predict import Predict
 from vgd_kernel.features.serving.onnx_model import OnnxModel

@@ -138,6 +138,3 @@ def address_hosts(text: str, protocol: str = "") -> list[tuple[str, int]]:
         return hosts_named(Address.parse(text, protocol=protocol).url)
     except AddressError:
         return []
-
-
-__all__ = ("LONGEST", "Address", "AddressError", "address_hosts")

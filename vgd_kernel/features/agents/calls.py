@@ -178,19 +178,3 @@ def too_large(target: Target) -> CallFailedError:
         'data, or increase "Maximum response size" in the config node.',
         "ETOOLARGE",
     )
-
-
-__all__ = (
-    "MEGABYTE",
-    "Call",
-    "CallFailedError",
-    "Connect",
-    "Connection",
-    "Login",
-    "Outcome",
-    "Policy",
-    "Reply",
-    "Site",
-    "Target",
-    "too_large",
-)

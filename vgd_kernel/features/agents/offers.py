@@ -121,18 +121,3 @@ def address_of(name: str) -> str:
 def address_of_entry(entry: Mapping[str, Any]) -> str:
     """Return the address of an offer node: by its name, else by its id."""
     return address_of(str(entry.get("name") or "")) or address_of(str(entry["id"]))
-
-
-__all__ = (
-    "CHANGED",
-    "LOG",
-    "PROGRESS",
-    "PROTOCOLS",
-    "REQUESTS",
-    "Entrance",
-    "Material",
-    "Offers",
-    "Terms",
-    "address_of",
-    "address_of_entry",
-)

@@ -57,6 +57,3 @@ def _checked(ids: Any) -> list[str] | None:
     if ids is None or (isinstance(ids, list) and all(isinstance(id, str) for id in ids)):
         return ids
     raise FlowError(f"Invalid IDs {ids!r:.80}; expected a list of dead letter IDs, or none.")
-
-
-__all__ = ("attach",)

@@ -89,6 +89,3 @@ class Router(Protocol):
             ctx: The node's context.
             send_again: Handles the message of a dead letter anew; None: the node keeps none.
         """
-
-
-__all__ = ("Caller", "Link", "Router")

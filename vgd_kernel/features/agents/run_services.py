@@ -34,6 +34,3 @@ def _offers() -> Offers:
     from vgd_kernel.features.agents.offering.service import FlowOffers
 
     return FlowOffers()
-
-
-__all__ = ("services",)

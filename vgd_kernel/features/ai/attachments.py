@@ -63,13 +63,3 @@ def attachment_turns(msg: Message) -> list[Turn]:
         {"role": "user", "content": "\n\n".join([rule, *quotations])},
         {"role": "assistant", "content": "I have read them."},
     ]
-
-
-__all__ = (
-    "ATTACHED",
-    "JUST_ATTACHED",
-    "Attachment",
-    "AttachmentReader",
-    "attachment_turns",
-    "quotation",
-)

@@ -13,7 +13,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, Protocol, get_args, runtime_checkable
 
-from vgd_kernel.features.ai.flow_checks import NEED_KEY
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.tools import Tool
@@ -275,23 +274,3 @@ def model_client(ctx: Context, node: str) -> ModelClient:
         seen = f'The chat model "{node}" is not running' if node else "No model is selected"
         raise FlowError(f"{seen}. Select or fix the chat model in the form.")
     return client
-
-
-__all__ = (
-    "ADDRESSES",
-    "NEED_KEY",
-    "SUPPORTED_BY",
-    "Budget",
-    "BudgetError",
-    "ChatModels",
-    "ModelClient",
-    "ModelError",
-    "ModelSettings",
-    "Period",
-    "Provider",
-    "Reply",
-    "Turn",
-    "Usage",
-    "default_url",
-    "model_client",
-)

@@ -34,6 +34,3 @@ def _has_key(entry: Entry) -> bool:
     own, credentials = entry.get("vgd"), entry.get("credentials")
     is_stored = isinstance(own, dict) and own.get("secrets") not in (None, [], ["headers"])
     return bool(is_stored or (isinstance(credentials, dict) and credentials.get("key")))
-
-
-__all__ = ("NEED_KEY", "check", "check_graphs")

@@ -176,19 +176,3 @@ def side_entrances(flow: Expanded) -> Iterator[Problem]:
                         ),
                         code="unreachable",
                     )
-
-
-__all__ = (
-    "GRAPH_TYPE",
-    "STEP_TYPE",
-    "Durability",
-    "GraphSettings",
-    "Graphs",
-    "Source",
-    "cut_wires",
-    "find_graphs",
-    "is_drawn",
-    "reserved_keys",
-    "side_entrances",
-    "source_of",
-)

@@ -45,6 +45,3 @@ def read_overrides(value: Any) -> dict[str, Any]:
     if stop := overrides.pop("stop", None):
         overrides["stop"] = [stop] if isinstance(stop, str) else stop
     return overrides
-
-
-__all__ = ("OVERRIDES", "read_overrides")

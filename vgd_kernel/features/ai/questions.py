@@ -50,6 +50,3 @@ def attach(inspection: Inspection) -> None:
             "graph.forget": partial(ask, "forget"),
         }
     )
-
-
-__all__ = ("attach",)

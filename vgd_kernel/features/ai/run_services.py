@@ -26,6 +26,3 @@ def _chat_models() -> ChatModels:
     from vgd_kernel.features.ai.models.service import Models
 
     return Models()
-
-
-__all__ = ("services",)

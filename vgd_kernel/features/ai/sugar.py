@@ -32,5 +32,3 @@ _HEADERS = Parameter(
 )
 
 SUGAR = {"chat model": Sugar(parameters=(_OPTIONS, _HEADERS))}
-
-__all__ = ("SUGAR", "json_text")

@@ -65,6 +65,3 @@ def _shape(schema: Mapping[str, Any], definitions: Mapping[str, Any]) -> str:
     if schema.get("type") == "array":
         return f"[{_shape(schema.get('items', {}), definitions)}]"
     return "" if schema.get("type") == "string" else str(schema.get("type", ""))
-
-
-__all__ = ("NodeType", "overview", "relevant", "signatures")

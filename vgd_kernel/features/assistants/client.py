@@ -27,6 +27,3 @@ class CanvasCalls(BaseClient):
         """Show an edit on a canvas for a person to accept or reject, and return its problems."""
         body = {"canvas": canvas, "nodes": list(nodes), "remove": list(remove)}
         return self._call("POST", "canvases/edits", json=body, wait_s=PAGE_TIMEOUT_S)
-
-
-__all__ = ("PAGE_TIMEOUT_S", "CanvasCalls")

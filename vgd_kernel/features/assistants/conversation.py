@@ -185,6 +185,3 @@ def _text_of(reply: Message) -> str:
             code="cut",
         )
     return str(reply["payload"])
-
-
-__all__ = ("AGENT", "ANSWER", "Conversation")

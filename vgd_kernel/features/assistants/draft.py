@@ -111,6 +111,3 @@ class Draft:
 
 def _settings(entry: Mapping[str, Any]) -> Entry:
     return {key: value for key, value in entry.items() if key not in _LAYOUT and key != "wires"}
-
-
-__all__ = ("Draft",)

@@ -196,6 +196,3 @@ def _wires(id: str, wires: Any, *, has_one_output: bool) -> list[list[str]]:
 def _refuse_sandbox(entry: Mapping[str, Any]) -> None:
     if has_type(entry, SANDBOX_TYPE):
         raise FlowError(f'Only the user can change the sandbox "{entry["id"]}".')
-
-
-__all__ = ("Editor", "defaults_of")

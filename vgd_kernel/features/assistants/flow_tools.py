@@ -81,5 +81,3 @@ TOOLS: dict[Callable[..., Any], str] = {
     edit_open_flow: "flows:change",
 }
 """Each tool, with the permission that it needs on a server."""
-
-__all__ = ("TOOLS", "Workspace", "edit_open_flow")

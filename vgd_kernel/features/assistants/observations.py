@@ -76,6 +76,3 @@ def _type_of(value: Any, depth: int = 3) -> str:
     if isinstance(value, list) and value and depth:
         return f"list of {_type_of(value[0], depth - 1)}"
     return type(value).__name__
-
-
-__all__ = ("of_message", "of_node", "of_table", "of_value")

@@ -109,6 +109,3 @@ def _secrets_in(value: Any) -> Iterator[str]:
             if is_named and isinstance(item, str) and looks_secret(item):
                 yield item
             yield from _secrets_in(item)
-
-
-__all__ = ("PRIVATE_FIELDS", "Privacy")

@@ -93,6 +93,3 @@ def _edit(nodes: Any) -> str:
 
 def _json(value: Any) -> str:
     return json.dumps(value, ensure_ascii=False, separators=(",", ":"))
-
-
-__all__ = ("examples", "instructions", "question", "repair")

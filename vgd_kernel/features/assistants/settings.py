@@ -22,5 +22,3 @@ class AssistantSettings(BaseModel):
 
 
 TABLES = {"assistant": AssistantSettings}
-
-__all__ = ("TABLES", "AssistantSettings")

@@ -229,6 +229,3 @@ class PlatformServer(MCPServer[Any]):
         except VgdError:
             return tools
         return [tool for tool in tools if self._permissions[tool.name] in allowed]
-
-
-__all__ = ("INSTRUCTIONS", "MOST_CHARS", "PlatformServer")

@@ -49,6 +49,3 @@ def first_break(entries: Iterable[Entry]) -> int | None:
 def _hash(entry: Entry) -> str:
     text = json.dumps({name: entry[name] for name in sorted(entry) if name != "hash"})
     return hashlib.sha256(text.encode()).hexdigest()
-
-
-__all__ = ("Entry", "first_break", "link")

@@ -106,6 +106,3 @@ def _change_of(entry: Entry, names: dict[tuple[str, str, str], str]) -> Change:
         "what": entry["what"],
         "result": entry["result"],
     }
-
-
-__all__ = ("FILTERS", "MOST", "Change", "Question", "answer")

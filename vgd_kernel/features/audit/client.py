@@ -20,6 +20,3 @@ class AuditCalls(BaseClient):
                 ``thing`` and ``space`` by name.
         """
         return self._call("GET", "audit/changes", params=filters)
-
-
-__all__ = ("AuditCalls",)

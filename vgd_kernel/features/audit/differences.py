@@ -140,6 +140,3 @@ def _cut(was: Any, now: Any) -> tuple[Any, Any]:
         return f"{'…' * (start > 0)}{value[start:end]}{'…' * (len(value) > end)}"
 
     return cut(was), cut(now)
-
-
-__all__ = ("HIDDEN", "NODES", "Facts", "Hidden", "difference")

@@ -210,5 +210,3 @@ def node_facts(entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
 
 
 HOOKS = ExtensionHooks(load=_load, around_change=_watch, after_change=_note_request)
-
-__all__ = ("MOST_NAME", "StoredWatch", "Watch", "change_in", "node_facts", "note", "note_change")

@@ -167,6 +167,3 @@ def _last(file: BinaryIO) -> Entry | None:
         file.truncate(size - len(torn))
     found: Entry | None = json.loads(last) if last else None
     return found
-
-
-__all__ = ("FILE", "AuditLog", "read_entries")

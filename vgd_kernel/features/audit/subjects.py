@@ -72,6 +72,3 @@ def subject_of(what: str) -> Subject:
     elif method == "PUT":
         action = {"deployment": "deployed", "file": "saved", "flow": "saved"}.get(kind, "set")
     return Subject(kind, unquote(key), _ACTIONS.get(action, action))
-
-
-__all__ = ("Subject", "subject_of")

@@ -53,6 +53,3 @@ class BackupCommand:
                 f"({last_line or 'no message'}). Run it in a terminal to see why."
             )
         raise BackupError(reason)
-
-
-__all__ = ("BackupCommand",)

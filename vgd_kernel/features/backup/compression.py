@@ -118,6 +118,3 @@ def _inflated(file: IO[bytes]) -> Iterator[bytes]:
             elif not member.eof and not data and not (data := file.read(BLOCK_BYTES)):
                 raise EOFError
         data = member.unused_data or file.read(BLOCK_BYTES)
-
-
-__all__ = ("BLOCK_BYTES", "Compressor", "Decompressor")

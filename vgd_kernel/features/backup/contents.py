@@ -198,9 +198,3 @@ def _check(folder: Path) -> None:
     if not folder.is_dir() or folder == folder.parent:
         seen = "is the root of the file system" if folder.is_dir() else "is not a folder"
         raise BackupError(f"{folder} {seen}. Specify the folder of a server or hub.")
-
-
-__all__ = (
-    "OF_ACCOUNT", "Contents", "Places", "Source", "is_root", "of_folder", "of_hub", "of_space",
-    "places_in_home",
-)  # fmt: skip

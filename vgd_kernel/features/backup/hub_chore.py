@@ -42,6 +42,3 @@ async def run(note: HubNote, audit: AuditLog) -> None:
     audit.note("backup of the hub", status, who="vgd", change=change)
     if await asyncio.to_thread(read_plan, folder) == plan:
         await asyncio.to_thread(write_plan, folder, plan.model_copy(update={"since": time.time()}))
-
-
-__all__ = ("run",)

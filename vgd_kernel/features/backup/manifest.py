@@ -126,9 +126,3 @@ class Summary:
 
 def silently(done: int, of: int) -> None:
     """Show no progress."""
-
-
-__all__ = (
-    "ARCHIVE_NAME", "END", "FORMAT", "MANIFEST", "SEALED_SUFFIX", "SUFFIX", "BackupError", "Kind",
-    "Manifest", "Part", "Role", "Summary", "Tell", "silently",
-)  # fmt: skip

@@ -46,6 +46,3 @@ class Backups(Protocol):
         Raises:
             PlatformError: No backup was written.
         """
-
-
-__all__ = ("BackupOrder", "Backups")

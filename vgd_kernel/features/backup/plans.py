@@ -95,6 +95,3 @@ def write_plan(spaces: Path, plan: HubPlan | None) -> None:
             f"Cannot write {spaces / _PLAN}: {error.strerror}. Start the hub once, and run this "
             "as its account."
         ) from None
-
-
-__all__ = ("FLOW_FILE", "JOB", "HubPlan", "backup_flow", "read_plan", "write_plan")

@@ -217,6 +217,3 @@ def check_archive(archive: Archive) -> Summary:
         for _ in archive.blocks(member) if member.isreg() else ():
             pass
     return archive.summary()
-
-
-__all__ = ("Archive", "check_archive", "open_archive")

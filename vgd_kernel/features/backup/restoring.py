@@ -174,6 +174,3 @@ def _add_secrets(source: Path, folder: Path) -> list[str]:
             "not replaced."
         )
     ]
-
-
-__all__ = ("restore",)

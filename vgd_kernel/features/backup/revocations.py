@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from vgd_kernel.features.backup.contents import is_root
 from vgd_kernel.features.backup.targets import Target
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.system import posix
+from vgd_kernel.system.host import is_root
 
 _AUTHORITIES = ("security/authority", "*/state/security/authority")
 """Where the authority of an account, and those of a hub's spaces, are below a part."""
@@ -51,6 +51,3 @@ def _open(folder: Path) -> Authority | None:
         return Authority(folder) if is_plain else None
     except (OSError, PlatformError):
         return None
-
-
-__all__ = ("keep_revocations",)

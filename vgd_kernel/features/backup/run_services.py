@@ -26,6 +26,3 @@ def _backups() -> Backups:
     from vgd_kernel.features.backup.command import BackupCommand
 
     return BackupCommand(Path.cwd(), whole_environment())
-
-
-__all__ = ("services",)

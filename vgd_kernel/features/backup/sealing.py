@@ -179,8 +179,3 @@ def _encode(data: bytes) -> bytes:
 
 def _decode(text: bytes) -> bytes:
     return base64.b64decode(text + b"==")
-
-
-__all__ = (
-    "MAGIC", "Sealer", "Unsealer", "WrongPassphraseError", "check_passphrase", "read_passphrase",
-)  # fmt: skip

@@ -77,6 +77,3 @@ def _read(store: Path) -> dict[str, _Deployment]:
             "JOIN revision ON deployment = name AND number = revision ORDER BY name"
         ).fetchall()
     return {name: _Deployment(*fields) for name, *fields in rows}
-
-
-__all__ = ("setbacks",)

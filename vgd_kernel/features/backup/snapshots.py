@@ -94,6 +94,3 @@ def _open(path: Path) -> IO[bytes]:
 def _has_changed(file: IO[bytes], before: os.stat_result) -> bool:
     now = os.fstat(file.fileno())
     return (now.st_mtime_ns, now.st_size) != (before.st_mtime_ns, before.st_size)
-
-
-__all__ = ("Snapshot", "of_bytes", "snapshot")

@@ -15,7 +15,6 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-from vgd_kernel.features.backup.contents import is_root
 from vgd_kernel.features.backup.manifest import BackupError
 from vgd_kernel.features.backup.reading import Archive
 from vgd_kernel.features.backup.targets import Target, moved
@@ -27,6 +26,7 @@ from vgd_kernel.services.states import origin
 from vgd_kernel.services.states.moving import correct_runs
 from vgd_kernel.services.states.surveying import DATABASE
 from vgd_kernel.system import posix
+from vgd_kernel.system.host import is_root
 from vgd_kernel.system.sqlite import lock
 
 REVISIONS = "revisions.sqlite"
@@ -234,6 +234,3 @@ def _owner(user: str, group: str) -> Owner | None:
         return account.user, posix.getgrnam(group).gr_gid
     except KeyError:
         return account.user, account.group
-
-
-__all__ = ("Stage",)

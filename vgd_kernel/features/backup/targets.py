@@ -11,11 +11,12 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from vgd_kernel.features.backup.contents import Places, is_root
+from vgd_kernel.features.backup.contents import Places
 from vgd_kernel.features.backup.manifest import ARCHIVE_NAME, BackupError, Manifest, Part, Role
 from vgd_kernel.features.backup.walking import STAGE
 from vgd_kernel.features.hub.spaces.home import find_account
 from vgd_kernel.features.hub.spaces.hub_note import SERVICE_LOCK
+from vgd_kernel.system.host import is_root
 from vgd_kernel.system.sqlite import lock
 
 MOST_NAMED = 3
@@ -156,6 +157,3 @@ def _has_account(name: str) -> bool:
 def _some(names: list[str]) -> str:
     more = f" and {len(names) - MOST_NAMED} more" if names[MOST_NAMED:] else ""
     return ", ".join(names[:MOST_NAMED]) + more
-
-
-__all__ = ("Target", "moved", "refuse_occupied", "targets_of")

@@ -93,6 +93,3 @@ class Walk:
             path.endswith(".local/share/jupyter/runtime")  # tokens of running servers
             or any(fnmatchcase(each, p) for p in self._patterns for each in (name, path))
         )
-
-
-__all__ = ("STAGE", "Walk")

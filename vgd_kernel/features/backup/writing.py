@@ -245,6 +245,3 @@ def _names(user: int, group: int) -> tuple[str, str]:
         names[0] = posix.getpwuid(user).pw_name
         names[1] = posix.getgrgid(group).gr_name
     return names[0], names[1]
-
-
-__all__ = ("write_backup",)

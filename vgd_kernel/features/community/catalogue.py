@@ -174,6 +174,3 @@ class Catalogue:
         from vgd_kernel.features.community.companion import Companion
 
         return Companion(self, view)
-
-
-__all__ = ("Catalogue",)

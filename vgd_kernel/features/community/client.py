@@ -20,6 +20,3 @@ class PackageCalls(BaseClient):
         if question in CHANGING:
             return self._call("POST", path, params=query, json=dict(arguments))
         return self._call("GET", path, params={**arguments, **query})
-
-
-__all__ = ("PackageCalls",)

@@ -416,6 +416,3 @@ class Companion:
         if self._quarters is None:
             raise FlowError("Node.js is not running. Check the node's status.")
         return await self._quarters.relay("admin").ask(method, path, body, type)
-
-
-__all__ = ("Companion",)

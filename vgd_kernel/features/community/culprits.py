@@ -66,6 +66,3 @@ def package_in(stack: str, packages: Iterable[Package]) -> str:
     text = stack.replace("\\", "/")
     places = [(text.find(f"{p.folder.as_posix()}/{p.script}"), p.name) for p in packages]
     return min((place for place in places if place[0] >= 0), default=(0, ""))[1]
-
-
-__all__ = ("Culprit", "Culprits", "package_in")

@@ -134,6 +134,3 @@ def _twin(entry: Entry, folder: FlowFolder, *, is_shared: bool) -> Entry:
         if twin.get("clientid"):
             twin["clientid"] = f"{twin['clientid']}-nodejs"
     return twin
-
-
-__all__ = ("CORE_CONFIGS", "CORE_PACKAGE", "NO_TAB", "flat_flow")

@@ -123,6 +123,3 @@ class OwnForm:
     def _placeholder(self, element: LexborNode) -> str:
         key = (element.attributes.get("data-i18n") or "").removeprefix("[placeholder]")
         return str(self._facts["texts"].get(key) or element.attributes.get("placeholder") or "")
-
-
-__all__ = ("OwnForm",)

@@ -145,6 +145,3 @@ def _data_url(file: Path) -> str:
         if file.stat().st_size <= ICON_BYTES:
             return f"data:image/{kind};base64,{base64.b64encode(file.read_bytes()).decode()}"
     return ""
-
-
-__all__ = ("CommunityNode", "guest_classes")

@@ -59,6 +59,3 @@ def _element(element: LexborNode, depth: int) -> str:
         "td": f"{line} ",
     }
     return marks.get(tag, f"\n\n{inner}\n\n" if tag in _BLOCKS else inner)
-
-
-__all__ = ("markdown",)

@@ -113,6 +113,3 @@ class Installation:
 def shared_runtime() -> Path:
     """Return where the runtime lies when it is a part of the Python environment."""
     return _RUNTIME.shared
-
-
-__all__ = ("SCRIPTS", "Installation", "shared_runtime")

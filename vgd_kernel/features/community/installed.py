@@ -94,6 +94,3 @@ def own_palette() -> PaletteManager:
         catalogue = Catalogue(installation(settings, folder), reads_nodes_dir=True)
         return palette_manager(settings, catalogue, installs_in_user_folder=True)
     return palette_manager(settings, community_types(settings).in_folder(Path.cwd()))
-
-
-__all__ = ("community_types", "installation", "own_palette", "palette_manager")

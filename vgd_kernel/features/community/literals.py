@@ -68,6 +68,3 @@ def literal(tokens: Tokens, nesting: int = 0) -> Any:
     with suppress(ValueError, RecursionError):
         return json.loads(text, parse_constant=lambda _: None)
     return {"!0": True, "!1": False}.get(text)
-
-
-__all__ = ("Tokens", "expressions", "literal", "tokenize")

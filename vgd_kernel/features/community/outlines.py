@@ -123,6 +123,3 @@ def _json(file: Path) -> Any:
     with suppress(ValueError, RecursionError):
         return json.loads(_read(file))
     return None
-
-
-__all__ = ("outline",)

@@ -55,6 +55,3 @@ class PackageRules:
     def updates(self, name: str, version: str) -> bool:
         """Tell whether an installed package may be changed to a version."""
         return self.may_update and passes(name, version, self.updatable, self.frozen)
-
-
-__all__ = ("PackageRules",)

@@ -138,14 +138,3 @@ def describe(
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(output)  # half of it is no JSON, and is made again
     return description
-
-
-__all__ = (
-    "Package",
-    "describe",
-    "modified_ns",
-    "package_at",
-    "packages_below",
-    "packages_in",
-    "read_only",
-)

@@ -106,6 +106,3 @@ class Quarters:
         for relay in self._relays.values():
             relay.close()
         self._folder.cleanup()
-
-
-__all__ = ("LOADING", "Quarters")

@@ -76,6 +76,3 @@ class Recalls:
                 f'The context value "{place[2]}" is in Node.js, which does not respond. '
                 "Look for a function or a community node that blocks it."
             )
-
-
-__all__ = ("Recalls",)

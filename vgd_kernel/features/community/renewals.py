@@ -148,6 +148,3 @@ def _renewals(id: str, stored: Mapping[str, Mapping[str, str]]) -> Values:
         return dict(json.loads(stored[_PLACE + id][_FIELD]))
     except (LookupError, ValueError, TypeError):
         return {}
-
-
-__all__ = ("CredentialsFile", "Renewals")

@@ -143,6 +143,3 @@ def with_live_parts(msg: Message) -> Message:
     if isinstance(response, HttpResponse) and response in _LIVE:
         return {**msg, "req": None, "res": _LIVE[response]}
     return msg
-
-
-__all__ = ("NodeJsError", "Reports", "with_live_parts")

@@ -232,6 +232,3 @@ class Seats:
             f"{reason} in the code of this node or its package. The node is disabled until it is "
             f"changed or the flow is restarted.{advice}",
         )
-
-
-__all__ = ("Delivery", "Seat", "Seats")

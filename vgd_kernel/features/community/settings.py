@@ -27,8 +27,3 @@ class PaletteSettings(BaseModel):
 
 
 TABLES = {"palette": PaletteSettings}
-
-__all__ = (
-    "TABLES",
-    "PaletteSettings",
-)

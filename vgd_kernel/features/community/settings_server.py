@@ -148,6 +148,3 @@ class SettingsServer:
         if self._process is not None:
             await self._process.stop()
         self._folder.cleanup()
-
-
-__all__ = ("SettingsServer",)

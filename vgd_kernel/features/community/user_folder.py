@@ -137,6 +137,3 @@ def _sets_nodes_dir(file: Path, _modified_ns: int) -> bool:
         return bool(_SETS_NODES_DIR.search(file.read_bytes()))
     except OSError:
         return False
-
-
-__all__ = ("PROJECTS_CONFIG", "find_packages", "may_have_nodes", "nodes_dirs_of", "user_folder_of")

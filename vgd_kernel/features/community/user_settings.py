@@ -80,6 +80,3 @@ class UserSettings:
 
 
 _READERS = frozenset({"function", "change", "switch", "inject", "template", "trigger", "debug"})
-
-
-__all__ = ("UserSettings",)

@@ -314,6 +314,3 @@ def _changed(scope: Any, passed: bytes) -> Any:
     headers += [pair for pair in scope["headers"] if pair[0] in _FRAMING]
     paths = {"path": unquote(path), "raw_path": path.encode(), "query_string": query.encode()}
     return {**scope, **paths, "headers": headers}
-
-
-__all__ = ("Relay",)

@@ -106,6 +106,3 @@ def early_claims(entries: Iterable[Entry]) -> Iterator[list[Any]]:
             yield [str(entry.get("method")), f"/{url.removeprefix('/')}", True]
         elif entry["type"] == "websocket-listener" and (path := str(entry.get("path") or "")):
             yield ["app", f"/{path.strip('/')}", True]
-
-
-__all__ = ("WebRoutes", "early_claims")

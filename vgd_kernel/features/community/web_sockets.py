@@ -129,6 +129,3 @@ async def relay_socket(
             for task in tasks:
                 with suppress(aiohttp.ClientError, OSError, asyncio.CancelledError):
                     task.result()
-
-
-__all__ = ("Handover", "relay_socket")

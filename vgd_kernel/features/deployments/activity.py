@@ -124,6 +124,3 @@ def _active(record: bytes) -> frozenset[str]:
     slots = (record[at : at + SLOT_BYTES] for at in range(0, len(record), SLOT_BYTES))
     ids = [slot.partition(b"\0")[0].decode(errors="replace") for slot in slots]
     return frozenset(filter(None, ids[:1] if any(ids[:1]) else ids))
-
-
-__all__ = ("Activity", "ActivityReader")

@@ -46,6 +46,3 @@ def _take(file: Path, pid: int) -> WorkerCard | None:
 
 def _file(folder: Path, name: str) -> Path:
     return folder / f"{name}.card"
-
-
-__all__ = ("await_card", "leave_card")

@@ -96,6 +96,3 @@ class Bundling:
                     await send_file(link, file, each, note, names[each])
                 else:
                     await send_wheel(link, bundle.lock, each, self._cache, note)
-
-
-__all__ = ("Bundling",)

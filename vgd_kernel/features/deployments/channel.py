@@ -106,6 +106,3 @@ class BatchingChannel(Channel):
         if not (can_wait and len(self._batch) < BATCH_BYTES) and not self.writer.is_closing():
             self.writer.write(bytes(self._batch))
             self._batch.clear()
-
-
-__all__ = ("MAX_FRAME_BYTES", "MAX_UNSENT_BYTES", "BatchingChannel", "Channel")

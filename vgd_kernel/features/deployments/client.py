@@ -425,6 +425,3 @@ def _by_device(**fields: ValuesByDevice | None) -> Json:
         for field, values in fields.items()
         if values
     }
-
-
-__all__ = ("FOLLOW_EVERY_S", "DeploymentCalls")

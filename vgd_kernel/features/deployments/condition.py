@@ -59,6 +59,3 @@ def condition_of(
 def faults_of(report: Mapping[str, Any]) -> tuple[Fault, ...]:
     """Return the faults in what a worker says of a replica; see ``HostedFlow.to_json``."""
     return tuple(map(Fault.from_json, report.get("faults", ())))
-
-
-__all__ = ("condition_of", "faults_of")

@@ -335,21 +335,3 @@ class Item:
 def copy_labels(copy: str, revision: int) -> dict[str, str]:
     """Return the labels of the counters of a copy."""
     return {"flow": deployment_of(copy), "copy": copy, "revision": str(revision)}
-
-
-__all__ = (
-    "FIRST_DEVICE",
-    "Copy",
-    "Device",
-    "Item",
-    "Part",
-    "Phase",
-    "Staging",
-    "copy_id",
-    "copy_labels",
-    "deployment_of",
-    "is_canary",
-    "machine_of",
-    "partition_of",
-    "replica_of",
-)

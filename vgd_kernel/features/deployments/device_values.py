@@ -105,6 +105,3 @@ def _merged(before: ByDevice, changes: Changes | None) -> ByDevice:
         values = {} if own is None else {**after.get(device, {}), **own}
         after[device] = {name: value for name, value in values.items() if value is not None}
     return {device: own for device, own in after.items() if own}
-
-
-__all__ = ("DEVICE_NAME", "Changes", "DeviceValues", "ValuesByDevice", "parse_device_values")

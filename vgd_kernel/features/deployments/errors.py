@@ -33,13 +33,3 @@ class WorkerBusyError(WorkerLostError):
 
 class WorkerRefusedError(WorkerLostError):
     """A worker that is there but cannot be believed, or does not believe us."""
-
-
-__all__ = (
-    "DeploymentStateError",
-    "RouteConflictError",
-    "UnknownDeploymentError",
-    "UnknownWorkerError",
-    "WorkerBusyError",
-    "WorkerRefusedError",
-)

@@ -57,6 +57,3 @@ def problems_of_old_worker(origin: Origin, card: WorkerCard) -> list[Problem]:
     return [
         Problem("warning", "", "", "", seen, "a worker of version 0.3 or later", action, "file")
     ]
-
-
-__all__ = ("folder_for_files", "folder_on_worker", "problems_of_old_worker")

@@ -80,6 +80,3 @@ def listed(names: Sequence[str], most: int = NAMED_DEVICES) -> str:
     'a, b, c and 2 more'
     """
     return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "")
-
-
-__all__ = ("device_state", "group_status", "instance_state", "listed", "members")

@@ -31,6 +31,3 @@ def _read(path: Path) -> str:
         return path.read_text("ascii", "ignore").strip("\0\n ")
     except OSError:
         return ""
-
-
-__all__ = ("fingerprint_of", "hardware_id")

@@ -359,6 +359,3 @@ async def _connected(
         yield channel, writer.get_extra_info("ssl_object").getpeercert() or {}
     finally:
         await channel.drop()
-
-
-__all__ = ("JOINED_BY", "SCHEDULER", "Door", "ask_door", "join")

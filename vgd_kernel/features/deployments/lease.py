@@ -71,6 +71,3 @@ class Lease:
 def lease_s(uplink: str) -> float:
     """Return how long the lease of a worker lasts, given the name of its pace if it dials out."""
     return PACES[uplink].lease_s if uplink else LEASE_S
-
-
-__all__ = ("LEASE_CHECK_S", "LEASE_S", "Lease", "boot_clock", "lease_s")

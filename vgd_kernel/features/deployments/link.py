@@ -17,10 +17,10 @@ from vgd_kernel.features.deployments.pulse import is_running, listen_to_pulse
 from vgd_kernel.features.deployments.uplink.pace import METERED, PACES
 from vgd_kernel.model import errors
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
 from vgd_kernel.services.network.tunnel import Streams, enter_tunnel, open_tunnel
 from vgd_kernel.services.security.reasons import JOIN, tls_reason
-from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.rpc import PendingRequests
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
 
@@ -435,6 +435,3 @@ def _rebuild(error: dict[str, Any]) -> VgdError:
     if isinstance(found, type) and issubclass(found, VgdError) and "__init__" not in vars(found):
         return found(text)
     return FlowError(text)
-
-
-__all__ = ("CONNECT_LIMIT_S", "REQUEST_LIMIT_S", "Link", "OnPush")

@@ -26,5 +26,3 @@ METRICS = (
     Metric("vgd_copy_starts_total", "counter", "starts", ("flow", "copy"),
            "Replica starts, including in-place revision updates."),
 )  # fmt: skip
-
-__all__ = ("METRICS",)

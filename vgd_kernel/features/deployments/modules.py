@@ -64,6 +64,3 @@ def installed_modules() -> tuple[str, ...]:
             paths = Path(folder).iterdir() if folder.endswith("-packages") else ()
             found.update(path.name for path in paths if path.name.isidentifier())
     return tuple(sorted(found.union(module.name for module in pkgutil.iter_modules())))
-
-
-__all__ = ("installed_modules", "needed_modules")

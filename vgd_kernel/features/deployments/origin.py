@@ -107,6 +107,3 @@ def _parent(path: str) -> str:
 
 def _others(folders: tuple[str, ...], folder: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(each for each in folders if each != folder))
-
-
-__all__ = ("ROOT", "Origin", "stored_path")

@@ -22,6 +22,3 @@ def overridden_variables(flow: Iterable[Entry], environment: Mapping[str, str]) 
                     f'The environment variable {name} has no effect in {entry["type"]} "{label}", '
                     "whose own parameter takes precedence. Change or remove that parameter."
                 )
-
-
-__all__ = ("overridden_variables",)

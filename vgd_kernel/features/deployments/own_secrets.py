@@ -51,6 +51,3 @@ def send_own_secrets(server: BaseClient, file: Path) -> None:
 
 def _own_store() -> SecretStore:
     return SecretStore(secrets_folder(read_settings(Path.cwd())), installed())
-
-
-__all__ = ("send_own_secrets", "with_own_secrets")

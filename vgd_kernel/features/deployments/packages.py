@@ -95,6 +95,3 @@ async def bring_packages(
         if answer["progress"] != last:
             last = answer["progress"]
             note(f"{link.card.name} is {last}")
-
-
-__all__ = ("NODEJS", "Stock", "as_modules", "bring_packages", "modules_of", "needed_packages")

@@ -469,16 +469,3 @@ def _options(option: str, values: Mapping[str, str] | Mapping[str, float]) -> st
         f" --{option} {key}={value if isinstance(value, str) else format(value, 'g')}"
         for key, value in sorted(values.items())
     )
-
-
-__all__ = (
-    "DASK",
-    "REPLICA_LABEL",
-    "WORKERS_START",
-    "WORKER_LABEL",
-    "Ask",
-    "Plan",
-    "Seat",
-    "missing_modules",
-    "plan",
-)

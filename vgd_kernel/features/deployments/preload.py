@@ -33,7 +33,8 @@ import click
 from vgd_kernel.app import deployment_services
 from vgd_kernel.cli.pairs import read_pairs
 from vgd_kernel.features.deployments.worker.home import wire_logs_folder
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows, settled
+from vgd_kernel.features.deployments.worker.worker import host_flows
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions, settled
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.services.cluster.membership import CARD_KEY
@@ -108,6 +109,3 @@ def _stay(scheduler: str) -> None:
         "The server now uses %s, but a worker started with `dask worker` cannot switch to it",
         scheduler,
     )
-
-
-__all__ = ("dask_setup", "dask_teardown")

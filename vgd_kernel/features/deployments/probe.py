@@ -146,6 +146,3 @@ class Probe:
 def _count_status_with(count: Callable[[int], None] | None, msg: Message) -> None:
     if isinstance(response := msg.get("res"), HttpResponse):
         response.count_status = count
-
-
-__all__ = ("CROSSING", "Probe", "bucket_of", "seconds_of")

@@ -204,6 +204,3 @@ async def _read_beats(
         with contextlib.suppress(OSError):
             await writer.wait_closed()
     return "its process exited"
-
-
-__all__ = ("INTERVAL_S", "Pulse", "is_running", "listen_to_pulse")

@@ -92,6 +92,3 @@ def _counts(run: Run, rows: Mapping[str, Any], crossed: Collection[str]) -> dict
             for ms, count in zip(SLOW_MS, within, strict=True):
                 counts[f"slow:{ms:g}"] += timed - count
     return dict(counts)
-
-
-__all__ = ("SLOW_MS", "attach")

@@ -61,6 +61,3 @@ class DeploymentSandboxes:
         order = {"policy": asdict(policy)} if policy.confined else {}
         homes = {"homes": list(self.access.homes)} if self.access.homes else {}
         return confined(entries, policy, "platform"), order | homes
-
-
-__all__ = ("DeploymentSandboxes",)

@@ -19,6 +19,7 @@ from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.confinement.access import Access
 from vgd_kernel.services.mesh.opening import is_wanted
 from vgd_kernel.services.network.port_holders import PortHolders
@@ -31,7 +32,6 @@ from vgd_kernel.settings import (
     tables_file,
     whole_environment,
 )
-from vgd_kernel.system.http import is_loopback
 
 WORKER_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "worker")
 """Starts a worker of the own cluster; ``-P`` keeps its working directory from hiding modules."""
@@ -117,6 +117,3 @@ def setup(platform: Platform) -> Hooks:
         follow_move=lambda move: deployments.follow_move(move.old, move.new),
         has_work=deployments.is_wanted,
     )
-
-
-__all__ = ("WORKER_COMMAND", "open_trust", "setup")

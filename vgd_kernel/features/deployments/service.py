@@ -867,6 +867,3 @@ def _located(root: Path, path: Path) -> Path:
         if (real := Path(os.path.realpath(parent))).is_relative_to(root):
             return real / path.relative_to(parent)
     return path
-
-
-__all__ = ("NAME_RULE", "Deployments")

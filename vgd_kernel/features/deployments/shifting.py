@@ -146,14 +146,3 @@ def _without_unused(entries: dict[str, Entry]) -> list[Entry]:
         for id, entry in entries.items()
         if id in used
     ]
-
-
-__all__ = (
-    "SHIFT",
-    "SLOTS",
-    "Split",
-    "canary_partition",
-    "is_canary_partition",
-    "is_shift",
-    "side_by_side",
-)

@@ -278,6 +278,3 @@ class StateBook:
     async def drain(self) -> None:
         """Wait until all is written."""
         await self._waiting.join()
-
-
-__all__ = ("FRAME_BYTES", "HostedState", "StateBook", "from_rows", "parts", "to_rows")

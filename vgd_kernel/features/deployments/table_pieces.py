@@ -48,6 +48,3 @@ def _unpacked(piece: Any) -> Any:
 
 def _no_response(*_: object) -> NoReturn:
     raise TypeError("an open HTTP request ends with its connection")
-
-
-__all__ = ("encode_piece", "read_state")

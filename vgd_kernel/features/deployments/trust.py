@@ -171,6 +171,3 @@ class Trust:
         own = self.identity
         if self.authority is not None and own.due_s <= self._clock() and not own.is_revoked:
             own.take(certificate=self.authority.renew(own.request(), own.peer))
-
-
-__all__ = ("EVERY_S", "TELL_LIMIT_S", "Trust")

@@ -41,6 +41,3 @@ def _without_prefix(entry: Entry) -> Entry:
     name = entry["type"]
     cls = installed().get(name) if name.startswith(BUILTIN_PREFIX) else None
     return entry if cls is None or cls.spec.gives_way else {**entry, "type": cls.spec.type}
-
-
-__all__ = ("OVERRIDES", "QUALIFIED_TYPES", "named_for", "needs_overrides")

@@ -13,6 +13,3 @@ def url_lines(status: Mapping[str, Any]) -> list[str]:
     ['GET http://127.0.0.1:1880/a']
     """
     return [f"{each['method'] or each['kind']} {each['url']}" for each in status.get("urls", ())]
-
-
-__all__ = ("url_lines",)

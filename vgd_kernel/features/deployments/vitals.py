@@ -115,6 +115,3 @@ async def keep_beating(
         # a worker that was busy for long has let its lease run out: renew it at once
         if now_s - asked_s <= lease_s(link.card.uplink) / 2:
             await link.rest(BEAT_S)
-
-
-__all__ = ("BEAT_S", "OwnVitals", "Vitals", "keep_beating")

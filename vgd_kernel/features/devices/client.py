@@ -53,6 +53,3 @@ class DeviceCalls(BaseClient):
     def forget_device_clones(self, name: str) -> Json:
         """Clear a device's clone reports, and accept its current or next hardware."""
         return self._call("DELETE", url_path("devices", name, "clones"))
-
-
-__all__ = ("DeviceCalls",)

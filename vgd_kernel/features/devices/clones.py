@@ -68,6 +68,3 @@ async def refuse(link: Link, original_source: str) -> None:
         await evict(link, original_source)
     finally:
         await cancel_and_wait(reading, ignore_errors=True)
-
-
-__all__ = ("evict", "is_alive", "refuse")

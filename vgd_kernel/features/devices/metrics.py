@@ -20,6 +20,3 @@ METRICS = (
     Metric("vgd_device_clones", "gauge", "", _DEVICE,
            "Machines that were refused for using the device's identity; absent if none."),
 )  # fmt: skip
-
-
-__all__ = ("METRICS",)

@@ -163,6 +163,3 @@ def _check_label(key: str, value: str) -> None:
             f"Invalid label {text[:80]!r}. Use KEY=VALUE with at most {LONGEST_LABEL} characters, "
             "no commas and no spaces in the key, such as site=plant-1."
         )
-
-
-__all__ = ("REMEDY", "DeviceRecord", "is_standalone", "shares_identity")

@@ -25,6 +25,3 @@ def device_samples(devices: Iterable[Mapping[str, Any]]) -> Iterator[Sample]:
             "vgd_device_clones": device["clones"] or None,
         }
         yield from (Sample(k, labels, value) for k, value in values.items() if value is not None)
-
-
-__all__ = ("device_samples",)

@@ -17,6 +17,3 @@ def setup(platform: Platform) -> Hooks:
     platform[Collector].add_source(lambda: device_samples(devices.all()))
     platform[Collector].subscribe(devices.observe)
     return Hooks(before_start=devices.load, start=devices.start, stop=devices.close)
-
-
-__all__ = ("setup",)

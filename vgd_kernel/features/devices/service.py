@@ -397,6 +397,3 @@ def _revoke(authority: Authority, name: str) -> None:
     with contextlib.suppress(PeerError):  # nothing of it is valid any more
         authority.revoke(name)
     authority.wait_until_shared()
-
-
-__all__ = ("Devices",)

@@ -28,6 +28,3 @@ class DeviceTable:
                     connection.execute("DELETE FROM device WHERE name = ?", (name,))
                 else:
                     connection.execute("REPLACE INTO device VALUES (?, ?)", (name, body))
-
-
-__all__ = ("DeviceTable",)

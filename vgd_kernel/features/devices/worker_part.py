@@ -61,6 +61,3 @@ async def _ping(request: dict[str, Any]) -> None:
 
 async def _read_log(request: dict[str, Any]) -> list[str]:
     return recent_output(int(request["lines"]))
-
-
-__all__ = ("attach",)

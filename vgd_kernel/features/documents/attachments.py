@@ -29,6 +29,3 @@ class UploadReader:
             passage["metadata"] |= {"source": f"attachment:{name}", "file": name}
             passage["citation"] = citation(passage["metadata"])
         return Attachment(name, passages, gaps)
-
-
-__all__ = ("UploadReader",)

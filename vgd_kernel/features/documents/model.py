@@ -271,24 +271,3 @@ class DocumentReader(Protocol):
             on_gap: Is told about each part that a person would see, but that was not read.
             on_progress: Is told about each page; may raise `asyncio.CancelledError` to stop.
         """
-
-
-__all__ = (
-    "DEFAULT_COLLECTION",
-    "DEFAULT_EMBEDDINGS",
-    "DEFAULT_RERANKER",
-    "Document",
-    "DocumentReader",
-    "Embedder",
-    "EmbeddingChoice",
-    "Listing",
-    "Query",
-    "Reranker",
-    "SearchMode",
-    "Store",
-    "Vectors",
-    "citation",
-    "documents_of",
-    "model_parts",
-    "searchable",
-)

@@ -180,6 +180,3 @@ class VectorStore:
     def __repr__(self) -> str:
         """Return the file."""
         return f"VectorStore({str(self._store.path)!r})"
-
-
-__all__ = ("VectorStore",)

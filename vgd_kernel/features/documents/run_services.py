@@ -31,6 +31,3 @@ def _document_reader() -> DocumentReader:
     from vgd_kernel.features.documents.reading.reader import Reader
 
     return Reader()
-
-
-__all__ = ("services",)

@@ -90,6 +90,3 @@ class DiskCache:
 
 def _encoded(key: str) -> bytes:
     return key.encode("utf-8", "surrogatepass")  # JavaScript's texts may hold half characters
-
-
-__all__ = ("DiskCache",)

@@ -90,6 +90,3 @@ class LocalFiles:
 
 def _no_response(*_: object) -> NoReturn:
     raise TypeError("an open HTTP request ends with its connection")
-
-
-__all__ = ("LocalFiles",)

@@ -106,6 +106,3 @@ class EdgeFiles(Protocol):
 
     def unpack(self, data: bytes) -> Message:
         """Return the message that was packed."""
-
-
-__all__ = ("Cache", "EdgeFiles", "Queue", "Stored")

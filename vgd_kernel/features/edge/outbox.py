@@ -185,9 +185,3 @@ def _some(cursor: sqlite3.Cursor) -> list[tuple[int, float, bytes]]:
             if size_bytes >= READ_BYTES:
                 break
     return rows
-
-
-__all__ = (
-    "Outbox",
-    "waiting_messages",
-)

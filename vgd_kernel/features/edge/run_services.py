@@ -39,6 +39,3 @@ def _edge_tables(settings: Settings) -> EdgeTables:
     from vgd_kernel.features.edge.tables.table_file import TableFile
 
     return TableFile(tables_file(settings))
-
-
-__all__ = ("services",)

@@ -120,16 +120,3 @@ class EdgeTables(Protocol):
 
     def conflicts(self, table: str = "") -> list[Record]:
         """Return the conflict log of a table, or of all; the newest first."""
-
-
-__all__ = (
-    "COLUMN_TYPES",
-    "DEFAULT_TABLE",
-    "MOST_COLUMNS",
-    "MOST_ROWS",
-    "MOST_VALUE_BYTES",
-    "ColumnType",
-    "EdgeTables",
-    "Record",
-    "Schema",
-)

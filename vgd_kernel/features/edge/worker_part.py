@@ -16,6 +16,3 @@ def attach(endpoint: Any, host: Any, options: Any) -> None:
 
     if options.tables is not None:
         endpoint.operations["tables"] = relay
-
-
-__all__ = ("attach",)

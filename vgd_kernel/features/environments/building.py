@@ -111,6 +111,3 @@ def _link(source: Path, target: Path) -> None:
         os.link(source, target)
     except OSError:  # a file system without hard links
         shutil.copyfile(source, target)
-
-
-__all__ = ("install", "missing_wheels", "unpack", "unpack_into_environment")

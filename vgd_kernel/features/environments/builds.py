@@ -64,6 +64,3 @@ class Builds:
                 self._not_in_index.add(prepared.digest)
             else:
                 errors.append(error)
-
-
-__all__ = ("Builds",)

@@ -128,6 +128,3 @@ def _imported(folder: Path, sources: Iterable[str]) -> Iterator[Path]:
         yield from _files(folder / f"{name}.py")
         if (folder / name).is_dir():
             yield from _files(folder / name, "**" if is_package else "**/*.py")
-
-
-__all__ = ("Bundle", "collect", "needs_packages", "requirements_of")

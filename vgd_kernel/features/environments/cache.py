@@ -160,6 +160,3 @@ class Cache:
                             shutil.move(entry, trash / f"{kind}-{entry.name}")
                             count += kind == "packages"
         return count
-
-
-__all__ = ("DAY_S", "Cache")

@@ -169,6 +169,3 @@ def _credentials(url: str, cache: Cache) -> tuple[str, str] | None:
         if login := netrc.netrc(variables.get("NETRC")).hosts.get(address.hostname or ""):
             return login[0], login[2]
     return None
-
-
-__all__ = ("download", "index_options", "resolve")

@@ -101,6 +101,3 @@ class LocalEnvironments:
         """See `PythonEnvironments`."""
         prepared = await self.build(await self.lock(entries, note), note)
         return await asyncio.to_thread(prepared.open)
-
-
-__all__ = ("LocalEnvironments",)

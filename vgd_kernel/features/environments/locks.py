@@ -108,6 +108,3 @@ class Lock(msgspec.Struct, frozen=True):
                 f"This machine does not allow the Python packages {', '.join(refused)}. Ask its "
                 "administrator to add them to the setting package_allow (VGD_PACKAGE_ALLOW)."
             )
-
-
-__all__ = ("Lock", "Package", "Wheel")

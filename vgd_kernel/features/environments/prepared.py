@@ -163,6 +163,3 @@ def _publish(folder: Path, target: Path) -> None:
         if not target.is_dir():  # otherwise, another process has built the same
             raise
     sync_folder(target.parent)
-
-
-__all__ = ("FixedEnvironment", "Prepared")

@@ -20,6 +20,3 @@ def services(settings: Settings) -> dict[type, Any]:
         return LocalEnvironments(cache)
 
     return {Cache: cache, PythonEnvironments: Late(local), Installation: UNDECLARED}
-
-
-__all__ = ("services",)

@@ -34,5 +34,3 @@ class EnvironmentSettings(BaseModel):
 
 
 TABLES = {"environments": EnvironmentSettings}
-
-__all__ = ("TABLES", "EnvironmentSettings")

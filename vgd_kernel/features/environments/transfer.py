@@ -63,6 +63,3 @@ async def send_wheels(
     """Send a worker the wheels for its platform; for ``skip``, see `Lock.select`."""
     for digest in await link.request("wheels", lock=lock.to_json(), skip=skip):
         await send_wheel(link, lock, digest, cache, note)
-
-
-__all__ = ("Note", "Requests", "send_file", "send_wheel", "send_wheels")

@@ -90,6 +90,3 @@ async def run_uv(
     if on_messages:
         on_messages(errors.decode(errors="replace"))
     return output.decode()
-
-
-__all__ = ("PackageError", "find_uv", "has_uv", "run_uv")

@@ -49,6 +49,3 @@ def attach(endpoint: Any, host: Any, options: object) -> Coroutine[Any, Any, Non
 
     endpoint.operations.update(blob=blob, wheels=wheels, environment=environment)
     return run()
-
-
-__all__ = ("attach",)

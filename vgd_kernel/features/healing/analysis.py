@@ -303,6 +303,3 @@ def _key(flow: FlowReading, kind: Kind, target: str = "") -> Key:
 
 def _percent(share: float) -> str:
     return f"{share * 100:.0f} %"
-
-
-__all__ = ("FULL", "Analysis", "Findings")

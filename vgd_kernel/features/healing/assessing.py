@@ -92,6 +92,3 @@ class Assessment:
         old, new = ({entry["id"]: entry for entry in each.flow} for each in (now, then))
         changes = await asyncio.to_thread(lambda: differences(old, new, References(old), "nodes"))
         return None if changes.everything else changes.nodes | changes.containers
-
-
-__all__ = ("Assessment",)

@@ -83,6 +83,3 @@ def _options(
             yield steps.restart_worker(worker) if worker else None, ""
         case _:
             assert_never(remedy)
-
-
-__all__ = ("choose",)

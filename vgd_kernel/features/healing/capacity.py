@@ -12,8 +12,9 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal
 
-from vgd_kernel.features.healing.forecasts import DAY_S, fit
+from vgd_kernel.features.healing.forecasts import DAY_S
 from vgd_kernel.features.healing.incidents import Json
+from vgd_kernel.model.trends import fit
 
 LEAST_DAYS = 5
 """Daily peaks that a date is computed from."""
@@ -96,6 +97,3 @@ def _date(time: float, now: float) -> str:
     if time - now < 45 * DAY_S:
         return f"{date.day} {month}"
     return month if time - now < 300 * DAY_S else f"{month} {date.year}"
-
-
-__all__ = ("Use", "capacity")

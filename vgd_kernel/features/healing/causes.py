@@ -40,6 +40,3 @@ def cause_of(error: str | BaseException) -> Cause:
     is_value = isinstance(error, _VALUE_ERRORS) or _BAD_VALUE.search(text[:300])
     is_expression = isinstance(error, ExpressionError) and not is_thrown
     return "input" if is_value or is_expression else "unknown"
-
-
-__all__ = ("Cause", "cause_of")

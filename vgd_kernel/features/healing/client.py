@@ -54,6 +54,3 @@ class HealingCalls(BaseClient):
     def drop_set_aside(self, name: str, id: int) -> None:
         """Delete a message from the dead-letter queue."""
         self._call("DELETE", url_path("deployments", name, "set-aside", id))
-
-
-__all__ = ("HealingCalls",)

@@ -120,6 +120,3 @@ class ErrorRates:
 
 def _is_symptom(streak: Tally) -> bool:
     return streak.failures >= STREAK_FAILURES and streak.rounds >= STREAK_ROUNDS
-
-
-__all__ = ("ErrorRates", "Failing")

@@ -121,6 +121,3 @@ class Failures:
 def _line(text: str) -> str:
     """Return the beginning of an error's text, for a sentence."""
     return textwrap.shorten(text.partition("\n")[0][:500], 130, placeholder=" …")
-
-
-__all__ = ("Failures",)

@@ -170,9 +170,3 @@ def span(seconds: float) -> str:
     ('2 min', '3 h', '5 days')
     """
     return format_duration(max(seconds, MINUTE_S), ("days", "h", "min"))
-
-
-__all__ = (
-    "DAY_S", "POINTS", "SLOT_S", "WINDOWS", "Forecast", "Resource", "Trend", "fit", "most_telling",
-    "rising", "span", "until_quiet_s",
-)  # fmt: skip

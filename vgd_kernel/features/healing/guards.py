@@ -105,6 +105,3 @@ def _reverses(step: Step, earlier: Action) -> bool:
         return False
     (what, _, after), (what_then, before_then, _) = step.change, earlier.step.change
     return (what, after) == (what_then, before_then)
-
-
-__all__ = ("ANY", "MODES", "History", "Mode", "Rules", "in_order", "mode_of", "objection")

@@ -242,9 +242,3 @@ def losses_text(losses: Sequence[str]) -> str:
     """Return losses as part of a sentence."""
     more = len(losses) - LOSSES_SHOWN
     return "; ".join(losses[:LOSSES_SHOWN]) + (f"; and {more:,} more items" if more > 0 else "")
-
-
-__all__ = (
-    "LOOP", "REMEDIES", "Action", "Incident", "Json", "Key", "Kind", "Outcome", "Remedy", "State",
-    "Step", "Subject", "Symptom", "losses_text",
-)  # fmt: skip

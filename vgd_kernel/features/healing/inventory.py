@@ -193,6 +193,3 @@ def _listed(names: list[str]) -> str:
     more = len(names) - _NAMES_SHOWN
     shown = ", ".join(name[:40] for name in names[:_NAMES_SHOWN])
     return f"{shown} and {more:,} more" if more > 0 else shown
-
-
-__all__ = ("Holding", "take_inventory")

@@ -26,6 +26,3 @@ def dead_letters_in(values: Mapping[Key, bytes]) -> Iterator[Json]:
             elif (msg := message_in(piece) or group_in(piece)) is not None:
                 node = piece["node"] if name == PENDING else name
                 yield dead_letter(node, node, REASON, msg)
-
-
-__all__ = ("dead_letters_in",)

@@ -379,9 +379,3 @@ class Healer:
 def asked_by(user: str) -> str:
     """Return the reason of an action that a person has asked for."""
     return f"{user} requested it"
-
-
-__all__ = (
-    "MOST_INCIDENTS", "Apply", "CarryOut", "Changed", "Effect", "Event", "Finished", "Healer",
-    "Request", "Round", "Undone", "asked_by",
-)  # fmt: skip

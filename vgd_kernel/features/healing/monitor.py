@@ -214,6 +214,3 @@ def _nodes(
         label = info.labels["name"] or id
         nodes[id] = NodeReading(label, messages, failures, error.get("text", ""), last)
     return nodes
-
-
-__all__ = ("Monitor", "ask_copy")

@@ -82,6 +82,3 @@ def _of_errors(
     if kind == "errors" and failure.cause == "input":
         return "unknown", "the input may have recovered"
     return "helped", ""
-
-
-__all__ = ("CONTAINING", "Baseline", "outcome_of")

@@ -168,6 +168,3 @@ def _steps(forecast: Forecast, outlook: Outlook, seen: Observation) -> tuple[Ste
         return steps.those_that_apply(steps.restart_worker(worker, delay_s=delay_s), busiest)
     moving = steps.move_copy(hosted[0][1], seen) if len(hosted) > 1 else None
     return steps.those_that_apply(moving, steps.add_worker(worker, seen))
-
-
-__all__ = ("SERIES", "TRAFFIC", "Outlook", "add_predictions", "look_ahead")

@@ -239,6 +239,3 @@ class Quarantine:
                 "resent or dropped."
             )
         return rows[0]
-
-
-__all__ = ("MOST_MESSAGES", "Quarantine")

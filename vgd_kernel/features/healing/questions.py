@@ -89,6 +89,3 @@ def attach(inspection: Inspection) -> None:
     repairs = RunRepairs(inspection.running)
     inspection.on_prepare(repairs.prepare)
     inspection.questions.add(repairs.questions())
-
-
-__all__ = ("RunRepairs", "attach")

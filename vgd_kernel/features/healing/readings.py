@@ -174,9 +174,3 @@ class Observation:
         """Return what runs on a worker, the busiest first."""
         hosted = [(f, c) for f in self.flows.values() for c in f.copies if c.worker == worker]
         return sorted(hosted, key=lambda pair: -pair[1].busy_cores)
-
-
-__all__ = (
-    "CircuitReading", "CopyReading", "FlowReading", "LastFailure", "NodeReading", "Observation",
-    "TabReading", "WorkerReading",
-)  # fmt: skip

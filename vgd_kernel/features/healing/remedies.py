@@ -190,6 +190,3 @@ async def _until(claim: Callable[[], bool], complaint: str) -> None:
         raise DeploymentStateError(
             f"{complaint} within {WAIT_S:g} s. Check the workers' logs."
         ) from None
-
-
-__all__ = ("Remedies",)

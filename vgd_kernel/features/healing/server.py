@@ -27,6 +27,3 @@ def setup(platform: Platform) -> Hooks:
     )
     platform.provide(healing=healing)
     return Hooks(start=healing.start, stop=healing.close)
-
-
-__all__ = ("setup",)

@@ -326,6 +326,3 @@ class Healing:
     async def _read_rules(self) -> None:
         self._rules = await asyncio.to_thread(self._tables.rules)
         self._healer.rules = {(rule["flow"], rule["remedy"]): rule["mode"] for rule in self._rules}
-
-
-__all__ = ("Healing",)

@@ -22,8 +22,3 @@ class HealingSettings(BaseModel):
 
 
 TABLES = {"healing": HealingSettings}
-
-__all__ = (
-    "TABLES",
-    "HealingSettings",
-)

@@ -148,10 +148,3 @@ def restart_worker(worker: WorkerReading, *, delay_s: float = 0.0) -> Step | Non
 def those_that_apply(*steps: Step | None) -> tuple[Step, ...]:
     """Return the steps that are not None."""
     return tuple(step for step in steps if step is not None)
-
-
-__all__ = (
-    "PAUSE_S", "add_worker", "move_copy", "open_circuit", "pause_source", "raise_limit",
-    "reset_node", "restart_copy", "restart_node", "restart_worker", "roll_back", "scale",
-    "set_aside", "those_that_apply",
-)  # fmt: skip

@@ -76,6 +76,3 @@ class HealingTables:
         """Forget a message."""
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM set_aside WHERE id = ?", (id,))
-
-
-__all__ = ("HealingTables",)

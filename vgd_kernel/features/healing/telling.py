@@ -122,6 +122,3 @@ class Teller:
                 sentence = action.sentence
         set_aside = self._quarantine.counts.get(flow, 0)
         return {"sentence": sentence, "incidents": len(incidents), "set_aside": set_aside}
-
-
-__all__ = ("Alerts", "Teller")

@@ -29,6 +29,3 @@ class HistoryCalls(BaseClient):
         """Retry a failed run from the point of failure, and return the new run."""
         address = url_path("jobs", job, "runs", run, "retry")
         return self._call("POST", address, json={"node": node}, wait_s=READING_S)
-
-
-__all__ = ("HistoryCalls",)

@@ -74,6 +74,3 @@ def _changes(one: Json, other: Json) -> list[str]:
             if old.get(name, new[name]) != new[name]
         ]
     return changes
-
-
-__all__ = ("compare",)

@@ -139,6 +139,3 @@ class _Pins:
             index = table.index  # type: ignore[union-attr]
             sample["payload"] = table[index.isin(labels) | index.isin(sample["payload"].index)]  # type: ignore[index]
         return sample
-
-
-__all__ = ("debug_pins",)

@@ -18,6 +18,3 @@ def check(view: View) -> Iterator[Problem]:
             except FlowError as error:
                 seen, action = "no run history is kept", str(error)
                 yield finding(entry, "vgd.history", seen, "a valid setting", action, code="config")
-
-
-__all__ = ("check",)

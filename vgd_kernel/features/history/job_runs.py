@@ -212,6 +212,3 @@ def _with_state(stored: StoredRun, run: JobRun) -> StoredRun:
             if each["state"] == "interrupted" or each is stored.index:
                 each["state"] = "running"
     return stored
-
-
-__all__ = ("LATEST", "JobHistories", "read_source")

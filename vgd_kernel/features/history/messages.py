@@ -195,6 +195,3 @@ def _joined(old: Json | None, part: Json) -> Json:
 def _opened(body: Json, flow: list[Json]) -> StoredRun:
     values = body["values"]
     return StoredRun(body["index"] | {"flow": flow}, lambda name: base64.b64decode(values[name]))
-
-
-__all__ = ("COLLECT_EVERY_S", "MessageHistory")

@@ -222,6 +222,3 @@ def attach(inspection: Inspection) -> None:
 
     inspection.on_prepare(prepare)
     inspection.questions.add({"history.take": take, "history.find": find})
-
-
-__all__ = ("MessageTraces", "attach")

@@ -43,6 +43,3 @@ def last_run(runs: Sequence[Mapping[str, Any]], *states: str) -> str:
         if run["state"] in states if states else run["started"] is not None:
             return str(run["id"])
     raise FlowError(f"The job has no {states[0] + ' ' if states else ''}run.")
-
-
-__all__ = ("comparison_row", "last_run", "node_row")

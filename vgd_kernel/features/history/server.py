@@ -16,6 +16,3 @@ def setup(platform: Platform) -> Hooks:
     runs = JobHistories(platform[Schedule], platform.root)
     platform.provide(job_histories=runs, message_history=messages)
     return Hooks(start=messages.start, stop=messages.close)
-
-
-__all__ = ("setup",)

@@ -66,6 +66,3 @@ class MessageHistoryTable:
             connection.executemany(
                 "DELETE FROM message_history WHERE deployment = ? AND id = ?", expired
             )
-
-
-__all__ = ("MessageHistoryTable",)

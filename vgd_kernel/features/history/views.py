@@ -76,6 +76,3 @@ def messages(stored: StoredRun, node: str) -> Json:
         ]
         for side, ports in (("inputs", data.inputs), ("outputs", data.outputs))
     }
-
-
-__all__ = ("answer", "describe", "messages")

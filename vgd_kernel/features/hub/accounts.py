@@ -10,7 +10,6 @@ from pathlib import Path
 from vgd_kernel.features.hub.folder import new_password
 from vgd_kernel.features.hub.spaces.home import FIRST_PERSON, Account, find_account
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.system.host import is_root
 from vgd_kernel.system.process import run
 
 _NAME = re.compile(r"[a-z_][a-z0-9._-]{0,31}")
@@ -97,6 +96,3 @@ def _call(program: str, *arguments: str, text: str = "") -> None:
             f"{program} failed: {done.stderr.strip()}. Create the account manually, and run this "
             "command again."
         )
-
-
-__all__ = ("check_reach", "give_account", "is_root", "spaces_account")

@@ -56,6 +56,3 @@ def public_url(section: Mapping[str, Any]) -> str:
     url = urlsplit(address if "://" in address else f"https://{address}")
     path = url.path.strip("/") or urlsplit(bind_url(section)).path
     return f"{url.scheme}://{url.netloc}{base_path(path)}"
-
-
-__all__ = ("PARTS", "base_path", "bind_url", "public_url")

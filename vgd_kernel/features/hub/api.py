@@ -115,6 +115,3 @@ def _member(user: dict[str, Any]) -> Member:
         tuple(name for name in groups if name not in ROLE_GROUPS.values()),
         user.get("last_activity") or "",
     )
-
-
-__all__ = ("HubApi", "Member")

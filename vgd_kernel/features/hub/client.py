@@ -181,6 +181,3 @@ def _file(path: str) -> str:
             "data/sales.csv."
         )
     return f"files/{quote(path)}"
-
-
-__all__ = ("HubCalls", "read_file")

@@ -12,11 +12,12 @@ from string import Template
 from typing import Literal
 from urllib.parse import urlsplit
 
-from vgd_kernel.features.hub.accounts import check_reach, is_root, spaces_account
+from vgd_kernel.features.hub.accounts import check_reach, spaces_account
 from vgd_kernel.features.hub.folder import TOKENS, HubFolder
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.guide import guide_files, guide_folder
 from vgd_kernel.system.files import write_private
+from vgd_kernel.system.host import is_root
 
 LAST_PORT = 65535
 
@@ -100,6 +101,3 @@ def _copy_guide(target: Path) -> None:
         if not (target / name).exists():
             (target / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(file, target / name)
-
-
-__all__ = ("create_hub", "is_free")

@@ -104,9 +104,3 @@ class HubFolder:
 def new_password() -> str:
     """Return a password of 80 bits that can be read out and typed."""
     return "-".join(secrets.token_hex(2) for _ in range(5))
-
-
-__all__ = (
-    "ADMIN_SERVICE", "HAND_OVER", "SERVICE", "TOKENS", "HubFolder", "Key",
-    "new_password",
-)  # fmt: skip

@@ -116,6 +116,3 @@ class GroupFiles:
             "size": 0 if place.is_dir() else facts.st_size,
             "modified": facts.st_mtime,
         }
-
-
-__all__ = ("MOST_BYTES", "GroupFiles", "UnknownFileError", "check_size")

@@ -98,6 +98,3 @@ def _told_flows(notify: Any) -> set[str]:
     """Return the nodes of deployments that the notices of a job send messages to."""
     rows = (row for row in notify if isinstance(row, Mapping)) if isinstance(notify, list) else ()
     return {to for row in rows if (to := str(row.get("to"))).startswith("flow:")}
-
-
-__all__ = ("LISTS", "GuestRoutes", "overreach", "shown")

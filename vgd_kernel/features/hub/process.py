@@ -236,14 +236,3 @@ def _serves(api: HubApi) -> bool:
         return any(route.endswith(f"/services/{SERVICE}/") for route in api.ask("GET", "proxy"))
     except PlatformError:
         return False
-
-
-__all__ = (
-    "LIMIT_S",
-    "HubProcess",
-    "RunningHub",
-    "jupyter_command",
-    "read_configuration",
-    "search_path",
-    "wait_for",
-)

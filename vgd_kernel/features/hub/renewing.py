@@ -116,6 +116,3 @@ def rotate_tokens(folder: HubFolder, database: str) -> None:
         engine.dispose()
     for name in TOKENS:
         folder.renew(name)
-
-
-__all__ = ("await_joining", "renew_workers", "rotate_tokens", "workers_in")

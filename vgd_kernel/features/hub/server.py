@@ -32,6 +32,3 @@ def setup(platform: Platform) -> Hooks:
     )
     platform.provide(usage=usage)
     return Hooks(before_start=usage.start, before_stop=usage.close)
-
-
-__all__ = ("setup",)

@@ -101,8 +101,3 @@ class HubSettings(BaseModel):
 
 
 TABLES = {"spaces": SpaceSettings, "hub": HubSettings}
-
-__all__ = (
-    "TABLES",
-    "HubSettings",
-)

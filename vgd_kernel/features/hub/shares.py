@@ -106,6 +106,3 @@ class Shares:
 
 def _key(share: Share) -> tuple[str, ...]:
     return share.space, share.kind, share.name, share.to
-
-
-__all__ = ("FILE", "MOST_IN_A_SPACE", "Shares")

@@ -134,16 +134,3 @@ def _deployment_of(path: str) -> str:
 
 def _permissions(resource: str, level: Level) -> frozenset[str]:
     return frozenset(f"{resource}:{action}" for action in _ACTIONS[level])
-
-
-__all__ = (
-    "KINDS",
-    "LEVELS",
-    "Grants",
-    "Kind",
-    "Level",
-    "Share",
-    "SharePlan",
-    "Thing",
-    "granted_by",
-)

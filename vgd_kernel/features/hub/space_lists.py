@@ -32,6 +32,3 @@ def write_names(file: Path, names: Iterable[str]) -> None:
         write_private(file, json.dumps(sorted(names)).encode())
     except OSError as error:
         logger.warning("Cannot write %s: %s", file, error)
-
-
-__all__ = ("KNOWN", "RUNNING", "read_names", "write_names")

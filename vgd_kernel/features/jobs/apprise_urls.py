@@ -155,6 +155,3 @@ class Destination:
         for part in sorted({*parts, *map(unquote, parts)}, key=len, reverse=True):
             text = re.sub(rf"(?<!\w){re.escape(part)}(?!\w)", SHOWN, text)
         return text
-
-
-__all__ = ("MAX_CHARACTERS", "PREFIX", "Destination", "is_apprise_receiver")

@@ -284,6 +284,3 @@ def _marks(files: list[Path]) -> list[tuple[int, int] | None]:
         except OSError:
             marks.append(None)
     return marks
-
-
-__all__ = ("ApprovalConflictError", "Approvals")

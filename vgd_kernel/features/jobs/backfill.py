@@ -170,6 +170,3 @@ class Backfills:
         for run in await asyncio.to_thread(self._store[RunTable].of_backfills, job.id):
             backfills.setdefault(run.backfill, []).append(run)
         return backfills
-
-
-__all__ = ("Backfills", "plan", "status")

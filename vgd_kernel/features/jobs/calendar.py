@@ -66,6 +66,3 @@ class Calendar:
 
     def _jobs(self) -> list[Job]:
         return [each.job for each in self._store[JobTable].all() if each.due is not None]
-
-
-__all__ = ("MOST_RUNS", "Calendar")

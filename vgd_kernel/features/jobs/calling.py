@@ -268,6 +268,3 @@ def remove_copies(root: Path, dropped: Iterable[JobRun]) -> None:
                 path.unlink(missing_ok=True)
         except OSError as error:
             logger.warning("Could not delete %s of an expired run: %s", path, error)
-
-
-__all__ = ("Calls", "reason_of", "remove_copies")

@@ -41,6 +41,3 @@ def _removed(item: Mapping[str, Any]) -> set[str]:
     """
     tags = item.get("metadata", {}).get("tags", ())
     return {match[1] for tag in tags if (match := _TAG.fullmatch(str(tag).strip().lower()))}
-
-
-__all__ = ("apply_tags",)

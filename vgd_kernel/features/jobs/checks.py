@@ -440,6 +440,3 @@ def _value(job: Job, field: str) -> Any:
     if part == "parameters":  # it is the pair that conflicts
         return job.parameters.get(name), getattr(job.trigger, "parameter", "")
     return getattr(getattr(job, part), name, None) if name else getattr(job, part)
-
-
-__all__ = ("Checks", "in_its_zone", "read_job")

@@ -248,6 +248,3 @@ def job_target(
 
         send_own_secrets(client, file)
     return str(file.resolve())
-
-
-__all__ = ("JobCalls", "job_target")

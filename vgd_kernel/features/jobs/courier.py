@@ -152,6 +152,3 @@ async def _post(url: str, body: dict[str, Any], shown_url: str) -> None:
         f"{shown_url or url} did not accept the notification: {seen}. Check the URL and that "
         "server's log."
     )
-
-
-__all__ = ("TIMEOUT_S", "WAITS_S", "Attachment", "Courier", "Letter", "SendToFlow")

@@ -212,16 +212,3 @@ def _left_out(job: Job, due: float, reason: str, id: str) -> JobRun:
         id=id, job=job.id, state="skipped", scheduled=due, due_time=due_text(job, due),
         finished=due, error=f"skipped: {reason}",
     )  # fmt: skip
-
-
-__all__ = (
-    "CORRECTION_S",
-    "FIRST_SPAN_S",
-    "Limits",
-    "due_by",
-    "follows",
-    "latest_due",
-    "new_run",
-    "next_try_s",
-    "turn",
-)

@@ -134,6 +134,3 @@ class DueTimes:
                 turns.append(Turn(found, (), due, found.had))
         if turns:
             await asyncio.to_thread(self._jobs.take, turns)
-
-
-__all__ = ("LONGEST_WAIT_S", "LOOK_AGAIN_S", "MOST_TURNS", "READY_S", "DueTimes")

@@ -74,6 +74,3 @@ def _beginning(path: Path) -> bytes:
     """Return a file; of one that is too large only enough to see that."""
     with open_content(path) as file:
         return file.read(MOST_BYTES + 1)
-
-
-__all__ = ("MOST_BYTES", "enclose", "file_stem")

@@ -33,6 +33,3 @@ class FieldError(FlowError):
     def field_problems(self) -> list[dict[str, str]]:
         """Return the problems as the REST API reports them."""
         return [{"field": field, "text": text} for field, text in self.problems]
-
-
-__all__ = ("FieldError", "UnknownJobError")

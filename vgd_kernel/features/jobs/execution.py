@@ -370,6 +370,3 @@ class Execution:
                     await self._closing.wait()
             if self._closing.is_set():
                 raise ClosingError
-
-
-__all__ = ("MOST_RESTARTS", "STOPPED", "WRITE_AGAIN_S", "ClosingError", "Execution", "Leadership")

@@ -62,5 +62,3 @@ def observe_saves(manager: Any) -> None:
 HOOKS = ExtensionHooks(
     link=take_over, load=lambda app: observe_saves(app.serverapp.contents_manager)
 )
-
-__all__ = ("HOOKS", "observe_saves", "saving")

@@ -198,6 +198,3 @@ def _remote(folders: Iterable[Path]) -> Path | None:
             if drive is None or drive.fstype.lower() not in LOCAL or "remote" in drive.opts:
                 return path
     return None
-
-
-__all__ = ("LOCAL", "FileEvents", "Place", "concerns", "place_of")

@@ -266,6 +266,3 @@ class Files:
                 own |= meanwhile & started_by.get(run.id, set())
                 doubtful |= meanwhile
         return own, doubtful - own
-
-
-__all__ = ("LARGEST_SHARE", "Files", "Look", "look", "pause_s", "settled")

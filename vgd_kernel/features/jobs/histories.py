@@ -114,6 +114,3 @@ def prepare_retry(root: Path, failed: JobRun, history: Path, folder: str) -> Non
     except OSError as error:
         shutil.rmtree(new, ignore_errors=True)
         raise FlowError(f"The data of the failed run cannot be copied: {error}.") from None
-
-
-__all__ = ("MAX_JOB_BYTES", "histories_of", "prepare_retry", "remove_histories", "trim_histories")

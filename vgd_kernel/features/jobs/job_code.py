@@ -92,6 +92,3 @@ def _steps(text: str) -> list[str]:
     except FlowSyntaxError:
         return []
     return [str(entry.get("notebook")) for entry in entries if entry["type"] == "notebook"]
-
-
-__all__ = ("CODE_SUFFIXES", "digest", "file_digest", "listing", "text_of", "used_files")

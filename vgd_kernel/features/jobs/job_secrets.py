@@ -52,6 +52,3 @@ def stored_notify(store: SecretStore, notify: Notify) -> Notify:
         )
     moved = store.take_in("notifications", lambda intake: intake.fields({"to": notify.to}, ""))
     return notify.model_copy(update=moved)
-
-
-__all__ = ("stored_notify", "stored_parameters")

@@ -98,7 +98,5 @@ def main() -> None:
     os.execve(program, [program, *arguments], variables | {"HOME": scratch, "TMPDIR": scratch})  # noqa: S606 - the kernel
 
 
-__all__ = ("Rules", "rules_for")
-
 if __name__ == "__main__":
     main()

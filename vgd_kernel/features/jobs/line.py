@@ -139,6 +139,3 @@ def _less(counter: Counter[str], key: str) -> None:
     assert counter[key] >= 0, "only what was counted ends"
     if not counter[key]:
         del counter[key]
-
-
-__all__ = ("Line", "Waiting")

@@ -19,8 +19,8 @@ from pydantic import Base64Bytes, BaseModel, Field
 
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import FlowError, PeerError, PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.model.tls import as_usual
-from vgd_kernel.system.http import is_loopback
 
 TIMEOUT_S = 20.0
 """Longest silence of a mail server."""
@@ -305,15 +305,3 @@ def _literal(text: str) -> str:
 def _one_line(text: str) -> str:
     """Remove line breaks, which would start another header."""
     return " ".join(text.split())
-
-
-__all__ = (
-    "MOST_BYTES",
-    "Attachment",
-    "Mail",
-    "MailBody",
-    "Rejection",
-    "SmtpServer",
-    "address_list",
-    "send_by_smtp",
-)

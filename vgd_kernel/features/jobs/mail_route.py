@@ -18,6 +18,3 @@ def send_mail(settings: ScheduleSettings, mail: Mail) -> list[Rejection]:
 
     answer = ask_relay(settings.mail_relay.get_secret_value(), mail.to_json())
     return [Rejection(**each) for each in answer["rejections"]]
-
-
-__all__ = ("send_mail",)

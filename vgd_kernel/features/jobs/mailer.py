@@ -45,6 +45,3 @@ class Mailer:
         except ServerError as error:
             advice = "" if self.is_on_hub else " Or enter an SMTP server in the node's form."
             raise PeerError(f"The email was not sent: {error}{advice}") from None
-
-
-__all__ = ("Mailer",)

@@ -394,34 +394,3 @@ def utc_text(epoch_s: float) -> str:
     '1970-01-01 00:00:00 UTC'
     """
     return datetime.fromtimestamp(epoch_s, UTC).strftime("%Y-%m-%d %H:%M:%S UTC")
-
-
-__all__ = (
-    "BACKFILL_ACTIONS",
-    "ENDED",
-    "MOST_BACKFILL_RUNS",
-    "MOST_RETRIES",
-    "CronTrigger",
-    "Enclosure",
-    "EventTrigger",
-    "FileTrigger",
-    "IntervalTrigger",
-    "Job",
-    "JobPlan",
-    "JobRun",
-    "JobTrigger",
-    "Keep",
-    "NoTrigger",
-    "Notice",
-    "Notify",
-    "Occasion",
-    "OnceTrigger",
-    "Progress",
-    "Retries",
-    "RunState",
-    "TimeTrigger",
-    "TopicTrigger",
-    "Trigger",
-    "trigger_text",
-    "utc_text",
-)

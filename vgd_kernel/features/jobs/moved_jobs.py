@@ -62,6 +62,3 @@ def _moved_run(run: JobRun, job: Job | None, move: Move, root: Path) -> JobRun:
 def _moved_value(value: Any, move: Move) -> Any:
     is_moved = isinstance(value, str) and Path(value).is_relative_to(move.old)
     return str(move.apply(Path(value))) if is_moved else value
-
-
-__all__ = ("move_jobs",)

@@ -128,6 +128,3 @@ def as_json(notice: Notice, settings: ScheduleSettings | None = None) -> dict[st
         "link": link(notice, settings),
         "run": notice.run.model_dump(mode="json"),
     }
-
-
-__all__ = ("Notifier", "SendToFlow", "as_json")

@@ -165,17 +165,3 @@ def describe(
         "next_run": found.due,
         "last_run": None if last is None else last.model_dump(mode="json"),
     }
-
-
-__all__ = (
-    "MOST_A_DAY",
-    "MOST_COMING",
-    "NEXT_TIMES",
-    "Preview",
-    "coming",
-    "count_coming",
-    "defaults",
-    "describe",
-    "in_words",
-    "preview",
-)

@@ -150,6 +150,3 @@ def _page(title: str, body: str, scripts: str = "") -> str:
         '<meta name="viewport" content="width=device-width">'
         f"<title>{html.escape(title)}</title><style>{_STYLE}</style>{scripts}<main>{body}</main>"
     )
-
-
-__all__ = ("notebook_page", "result_text", "results_page")

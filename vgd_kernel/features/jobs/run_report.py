@@ -124,6 +124,3 @@ def report_url(settings: ScheduleSettings, job: str, run: str = "") -> str:
     if settings.space_name:
         path = f"services/vgd/reports/{quote(settings.space_name, safe='@')}/{job}"
     return f"{settings.public_url.rstrip('/')}/{path}{run and f'?run={run}'}"
-
-
-__all__ = ("READABLE", "TABLES", "RunReport", "report_url")

@@ -68,6 +68,3 @@ def _connect(environment: Mapping[str, str]) -> Client:
     from vgd_kernel.services.client import Client  # few flows start jobs
 
     return Client.connect(environment, near=Path.cwd())
-
-
-__all__ = ("FLOW_COMMAND", "services")

@@ -64,6 +64,3 @@ def _flow(target: str) -> str:
             "notebook node in a flow instead."
         )
     return target
-
-
-__all__ = ("JobSandboxes",)

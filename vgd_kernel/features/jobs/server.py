@@ -93,6 +93,3 @@ async def _dask_scheduler(deployments: Deployments) -> str:
             )
         await asyncio.sleep(0.05)
     return str(cluster["scheduler"])
-
-
-__all__ = ("setup",)

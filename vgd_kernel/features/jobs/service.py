@@ -17,6 +17,7 @@ from vgd_kernel.features.jobs.backfill import Backfills
 from vgd_kernel.features.jobs.calendar import Calendar
 from vgd_kernel.features.jobs.calling import Calls
 from vgd_kernel.features.jobs.checks import Checks, in_its_zone, read_job
+from vgd_kernel.features.jobs.courier import SendToFlow
 from vgd_kernel.features.jobs.decisions import Limits
 from vgd_kernel.features.jobs.due_times import DueTimes
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
@@ -25,7 +26,7 @@ from vgd_kernel.features.jobs.files import Files
 from vgd_kernel.features.jobs.histories import prepare_retry, remove_histories
 from vgd_kernel.features.jobs.model import Job, JobRun, JobTrigger, TimeTrigger
 from vgd_kernel.features.jobs.moved_jobs import move_jobs
-from vgd_kernel.features.jobs.notifier import Notifier, SendToFlow
+from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.preview import Preview, describe, preview
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.due_time import date_format
@@ -503,6 +504,3 @@ def _refuse_given(fields: Mapping[str, Any]) -> None:
     wrong = sorted(GIVEN & fields.keys())
     if wrong:
         raise FieldError(*((name, f"The field {name} is read-only. Remove it.") for name in wrong))
-
-
-__all__ = ("GIVEN", "Schedule", "anybody")

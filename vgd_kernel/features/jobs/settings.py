@@ -51,8 +51,3 @@ class ScheduleSettings(BaseModel):
 
 
 TABLES = {"schedule": ScheduleSettings}
-
-__all__ = (
-    "TABLES",
-    "ScheduleSettings",
-)

@@ -96,6 +96,3 @@ def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
     elif notice.on == "failure" and run.error:
         lines += ["", f"The job's owner can see the cause with: vgd job logs {run.job} {run.id}"]
     return "\n".join(lines)
-
-
-__all__ = ("QUIET_S", "link", "notices", "occasion", "subject", "text")

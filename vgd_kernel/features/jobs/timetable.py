@@ -174,15 +174,3 @@ def zone(name: str) -> ZoneInfo:
         raise CronError(
             f"Unknown time zone {name!r}. Use an IANA name such as 'Europe/Berlin' or 'UTC'."
         ) from None
-
-
-__all__ = (
-    "CronError",
-    "count_due",
-    "due_between",
-    "due_text",
-    "next_cron",
-    "next_due",
-    "read_time",
-    "zone",
-)

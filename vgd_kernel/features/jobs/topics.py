@@ -199,6 +199,3 @@ def read_payload(payload: bytes) -> Any:
         return json.loads(payload)
     except ValueError:
         return payload.decode(errors="replace")
-
-
-__all__ = ("Topics", "broker_options", "read_payload")

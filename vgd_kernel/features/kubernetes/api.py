@@ -215,9 +215,3 @@ def manifest(kind: str, name: str, labels: Mapping[str, str], **fields: Any) -> 
     """Return an object as it is sent to the API server."""
     metadata = {"name": name, "labels": dict(labels)}
     return {"apiVersion": KINDS[kind][0], "kind": kind, "metadata": metadata, **fields}
-
-
-__all__ = (
-    "FLOW", "KINDS", "Access", "Json", "KubernetesApi", "KubernetesError", "connection_info",
-    "log_in", "manifest",
-)  # fmt: skip

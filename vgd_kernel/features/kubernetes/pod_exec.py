@@ -103,6 +103,3 @@ async def _output(socket: _Socket) -> AsyncIterator[bytes]:
 async def _finish(socket: _Socket) -> None:
     async for _ in _output(socket):
         pass
-
-
-__all__ = ("pipe", "run")

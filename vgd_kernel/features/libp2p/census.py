@@ -28,6 +28,3 @@ def libp2p_peers() -> list[dict[str, Any]]:
 def report() -> dict[str, Any]:
     """Return this feature's part of a worker's report."""
     return {"libp2p": libp2p_peers()}
-
-
-__all__ = ("libp2p_peers", "note", "report")

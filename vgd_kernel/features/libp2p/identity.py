@@ -92,6 +92,3 @@ def _new_certificate() -> dict[str, str]:
         "certificate": certificate.public_bytes(pem).decode(),
         "certificateKey": key.private_bytes(pem, serialization.PrivateFormat.PKCS8, plain).decode(),
     }
-
-
-__all__ = ("Identity", "take_identity")

@@ -113,6 +113,3 @@ class Libp2p(Protocol):
 
     def open(self, options: PeerOptions) -> Peer:
         """Return a peer, which starts in the background."""
-
-
-__all__ = ("MOST_BYTES", "Arrival", "Framing", "Libp2p", "Peer", "PeerOptions", "Route")

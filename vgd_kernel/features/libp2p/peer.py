@@ -178,6 +178,3 @@ class RunningPeer:
 
 def _log_output(line: str) -> None:
     logger.info("js-libp2p: %s", line)
-
-
-__all__ = ("RunningPeer",)

@@ -27,6 +27,3 @@ def js_libp2p(settings: Settings) -> JsLibp2p:
     from vgd_kernel.features.libp2p.service import JsLibp2p
 
     return JsLibp2p(installation(settings), secrets_folder(settings))
-
-
-__all__ = ("js_libp2p", "services")

@@ -84,5 +84,3 @@ class JsLibp2p:
 _VARIABLES = ("DEBUG", "NODE_EXTRA_CA_CERTS", "SYSTEMROOT")
 _BUSY = 3
 """So many times the usual silence is allowed: loading 150 packages blocks Node.js."""
-
-__all__ = ("JS_LIBP2P", "JsLibp2p")

@@ -15,6 +15,3 @@ class MeshCalls(BaseClient):
     def mesh_history(self) -> Json:
         """Return when the mesh history starts, and the changes since then."""
         return self._call("GET", "mesh/history")
-
-
-__all__ = ("MeshCalls",)

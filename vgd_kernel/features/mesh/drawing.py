@@ -175,6 +175,3 @@ def _apart(machine: Machine, reason: str) -> Machine:
         memory_bytes=None,
         parts=parts,
     )
-
-
-__all__ = ("Drawing", "Report")

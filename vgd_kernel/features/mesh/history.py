@@ -74,6 +74,3 @@ class History:
             ).fetchall()
         keys = ("time", "level", "text")
         return {"since": since, "events": [dict(zip(keys, row, strict=True)) for row in rows]}
-
-
-__all__ = ("KEEP_S", "History")

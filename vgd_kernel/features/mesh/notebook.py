@@ -200,6 +200,3 @@ def mesh(at: reading.Moment | None = None) -> MeshView:
     """
     at_s = None if at is None else reading.seconds_of(at, time.time())
     return MeshView(msgspec.convert(connect().mesh(at_s), Picture))
-
-
-__all__ = ("MeshView", "mesh")

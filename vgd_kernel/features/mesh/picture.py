@@ -150,6 +150,3 @@ def _machine_changes(was: Machine | None, machine: Machine) -> Iterator[tuple[Le
         yield "info", f"{copy} started on {name}"
     for copy in sorted(ran - runs):
         yield "info", f"{copy} no longer runs on {name}"
-
-
-__all__ = ("Connection", "Level", "Machine", "MachineState", "Picture", "PlacedPart", "changes")

@@ -101,15 +101,3 @@ def notable_links(picture: Picture) -> list[Connection]:
         for link in picture.links
         if link.kind in ("wire", "libp2p") or link.state != "up" or link.loss
     ]
-
-
-__all__ = (
-    "LINK_COLUMNS",
-    "MACHINE_COLUMNS",
-    "Moment",
-    "link_row",
-    "machine_row",
-    "notable_links",
-    "seconds_of",
-    "summary",
-)

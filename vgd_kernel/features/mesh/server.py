@@ -15,6 +15,3 @@ def setup(platform: Platform) -> Hooks:
     )
     platform.provide(survey=survey)
     return Hooks(after_start=survey.start, before_stop=survey.close)
-
-
-__all__ = ("setup",)

@@ -269,6 +269,3 @@ def _members(mesh: Mesh) -> dict[str, Machine]:
             version=member.greeting.version,
         )
     return machines
-
-
-__all__ = ("Survey",)

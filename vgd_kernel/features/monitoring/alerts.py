@@ -296,6 +296,3 @@ def _shown(to: str) -> str:
     if not url.startswith("http"):
         return to
     return f"the webhook at {url.split('/')[2].partition('?')[0].rpartition('@')[2]}"
-
-
-__all__ = ("MOST_LETTERS", "MOST_SILENCES", "Alerts")

@@ -46,6 +46,3 @@ class MonitoringCalls(BaseClient):
     def unsilence(self, silence: str) -> None:
         """End a silence by ID."""
         self._call("DELETE", url_path("silences", silence))
-
-
-__all__ = ("MonitoringCalls",)

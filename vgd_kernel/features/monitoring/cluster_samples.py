@@ -82,6 +82,3 @@ class ClusterSamples:
             if copy is not None and copy.address == card.address:  # else it is about to stop there
                 samples += run_samples(copy_labels(id, run["revision"]), run)
         return samples
-
-
-__all__ = ("ANSWER_LIMIT_S", "ClusterSamples")

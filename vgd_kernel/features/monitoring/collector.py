@@ -104,6 +104,3 @@ async def _ask(source: Source) -> list[Sample]:
     except Exception:  # boundary: its series are missing, the others are there
         logger.exception("A metrics source failed")
         return []
-
-
-__all__ = ("SOURCE_LIMIT_S", "Collector", "Source", "Subscriber")

@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from vgd_kernel.services.telemetry.metrics import METRICS, Metric
+from vgd_kernel.model.metric import Metric
+from vgd_kernel.services.telemetry.metrics import METRICS
 
 _SOURCE = {"type": "prometheus", "uid": "${source}"}
 _ROWS = {
@@ -120,6 +121,3 @@ def _queries(metric: Metric) -> Iterator[tuple[str, str]]:
         values = f"rate({values}[$__rate_interval])"
     pick = "bottomk" if metric.name.endswith(("_up", "_available_bytes")) else "topk"
     yield f"{pick}({_MOST_LINES}, sum by ({by}) ({values}))", legend
-
-
-__all__ = ("dashboard",)

@@ -245,6 +245,3 @@ def _flux_rows(text: str) -> list[dict[str, Any]]:
 
 def _cell(kind: str, text: str) -> Any:
     return _FLUX_TYPES.get(kind, str)(text) if text or kind == "string" else None
-
-
-__all__ = ("Influx", "InfluxError", "Version", "check")

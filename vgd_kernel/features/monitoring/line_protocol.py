@@ -89,6 +89,3 @@ def _value(key: str, value: Any) -> str:
         f'The field "{key}" is a {type(value).__name__}, but must be a number, string or boolean. '
         "Flatten it, or convert it to text with a json node."
     )
-
-
-__all__ = ("MOST_NS", "line")

@@ -63,6 +63,3 @@ class RuleFiles:
         self.rules = [rule for rule in self._rules.get(BUILTIN, ()) if rule.name not in names] + own
         self.problems = problems
         return True
-
-
-__all__ = ("BUILTIN", "RuleFiles", "read_rule_file")

@@ -36,6 +36,3 @@ def setup(platform: Platform) -> Hooks:
 
     # other features subscribe when they start, and get no snapshot once they have stopped
     return Hooks(start=start, after_start=collector.start, before_stop=collector.close, stop=stop)
-
-
-__all__ = ("setup",)

@@ -48,8 +48,3 @@ class SeriesSettings(BaseModel):
 
 
 TABLES = {"series": SeriesSettings}
-
-__all__ = (
-    "TABLES",
-    "SeriesSettings",
-)

@@ -24,6 +24,3 @@ class AlertTable:
         """Replace the document."""
         with self._database.transaction() as connection:
             connection.execute("REPLACE INTO alerting VALUES (1, ?)", (json.dumps(document),))
-
-
-__all__ = ("AlertTable",)

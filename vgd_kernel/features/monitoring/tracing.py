@@ -144,6 +144,3 @@ def _converter() -> Callable[[Span], Any]:
 def _attribute(count: str) -> str:
     """Return the name of a count; tokens are named as OpenTelemetry's conventions for AI say."""
     return f"gen_ai.usage.{count}" if count.endswith("put_tokens") else f"vgd.{count}"
-
-
-__all__ = ("MOST_WAITING", "Exporter", "make_tracing")

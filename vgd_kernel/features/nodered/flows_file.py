@@ -175,6 +175,3 @@ def _spreading(
     }
     command = (sys.executable, "-P", "-m", "vgd_kernel.features.nodered.cli.share_process")
     return Processes(count, command, setup) if count else None
-
-
-__all__ = ("open_runtime",)

@@ -127,5 +127,3 @@ class ServeSettings(BaseModel):
 
 
 TABLES = {"serve": ServeSettings}
-
-__all__ = ("TABLES", "AdminToken", "AdminUser", "LoginFunctions", "Permissions", "ServeSettings")

@@ -10,7 +10,6 @@ from collections.abc import Callable
 from dataclasses import asdict
 from typing import NamedTuple
 
-from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.servers import etcd as steps
 from vgd_kernel.features.servers.election import Beat, Election
 from vgd_kernel.features.servers.etcd import Etcd, Outcome
@@ -20,6 +19,7 @@ from vgd_kernel.features.servers.seat import Address, Seat
 from vgd_kernel.features.servers.sharing import SHARED
 from vgd_kernel.features.servers.term import Term
 from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.sqlite import UnwritableError
 
 BEAT, GROUP, SERVERS = "beat", "group", "server"
@@ -192,6 +192,3 @@ def server_key(name: str) -> str:
 def is_seated(seat: Seat) -> steps.Json:
     """Return the condition that a server has not been removed."""
     return steps.created_at(server_key(seat.name), seat.ticket)
-
-
-__all__ = ("GROUP", "SERVERS", "Campaign", "Leader", "is_seated", "server_key")

@@ -23,6 +23,3 @@ class ServerCalls(BaseClient):
     def dissolve_servers(self, *, force: bool = False) -> None:
         """Make this server the only one. With ``force``, no quorum is required."""
         self._call("DELETE", "servers", wait_s=6 * POLL_S, params={"force": force})
-
-
-__all__ = ("ServerCalls",)

@@ -69,6 +69,3 @@ class Election:
             lease_s = self.beat.lease_s
             free_s = max(self._changed_s + lease_s, self._reachable_s + GRACE * lease_s)
         return now_s >= free_s + handicap_s
-
-
-__all__ = ("Beat", "Election")

@@ -20,6 +20,3 @@ class EtcdRefusedError(UnwritableError):
 
 class GroupError(FlowError):
     """A server cannot be added or removed as asked."""
-
-
-__all__ = ("EtcdRefusedError", "GroupError", "NoMajorityError", "NotLeaderError")

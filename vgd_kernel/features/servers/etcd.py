@@ -219,19 +219,3 @@ def _explain(error: Etcd3Exception) -> tuple[int, str]:
         return int(said["code"]), str(said["message"])
     except (ValueError, KeyError, TypeError):
         return 0, "its certificate is not accepted" if "SSL" in detail else "no response"
-
-
-__all__ = (
-    "Etcd",
-    "Item",
-    "Json",
-    "Outcome",
-    "changed_at",
-    "created_at",
-    "delete",
-    "get",
-    "get_below",
-    "holds",
-    "outcome_of",
-    "put",
-)

@@ -182,6 +182,3 @@ def peer_url(address: Address) -> str:
 def member_at(members: list[Json], address: Address) -> Json | None:
     """Return the member of a server out of etcd's list."""
     return next((each for each in members if peer_url(address) in each["peerURLs"]), None)
-
-
-__all__ = ("EtcdProcess", "member_at")

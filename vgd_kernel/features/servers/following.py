@@ -98,6 +98,3 @@ class Following:
         raise PlatformError(
             f"it needs a snapshot of the state, but cannot get one ({'; '.join(reasons)})"
         )
-
-
-__all__ = ("Following",)

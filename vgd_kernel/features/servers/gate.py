@@ -233,6 +233,3 @@ async def _closing(writer: StreamWriter) -> AsyncIterator[None]:
                 await writer.wait_closed()
     finally:
         writer.transport.abort()
-
-
-__all__ = ("Gate", "Tunnel", "fetch_snapshot", "receive", "send", "visit")

@@ -31,11 +31,11 @@ from vgd_kernel.features.servers.leaving import forget_seat, set_aside
 from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.features.servers.seat import Address, Seat, choose_place, own_folder
 from vgd_kernel.model.errors import PeerError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.security.identity import AUTHORITY
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.store import is_replica
-from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.sqlite import lock, opened
 
 SECRET_BYTES = 16
@@ -274,6 +274,3 @@ def _workers_authority(folder: Path | None) -> str:
 
 def _token_key(secret: bytes) -> str:
     return f"token/{hashlib.sha256(secret).hexdigest()}"
-
-
-__all__ = ("MAX_SERVERS", "admit", "found", "invite", "join")

@@ -115,6 +115,3 @@ class Keys:
 
     def _cipher(self) -> AESGCM:
         return AESGCM(hashlib.sha256(b"sealed\0" + self.authority_key.read_bytes()).digest())
-
-
-__all__ = ("Keys",)

@@ -64,6 +64,3 @@ def set_aside(state: Path, why: str) -> Path:
         path.replace(aside)
         sync_folder(state)
     return aside
-
-
-__all__ = ("forget_seat", "remove", "set_aside")

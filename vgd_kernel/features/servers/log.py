@@ -152,18 +152,3 @@ def trim_point(applied: Sequence[int], *, spare: int) -> int:
 
 def _key(index: int) -> str:
     return f"log/{index:016x}"
-
-
-__all__ = (
-    "BATCH",
-    "HEAD",
-    "MAX_ENTRY_BYTES",
-    "TERM",
-    "Tail",
-    "append",
-    "decode",
-    "encode",
-    "read",
-    "trim",
-    "trim_point",
-)

@@ -20,7 +20,6 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.servers import etcd as steps
 from vgd_kernel.features.servers import upkeep
 from vgd_kernel.features.servers.campaign import GROUP, Campaign, is_seated, server_key
@@ -42,6 +41,7 @@ from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.sqlite import UnwritableError
 
 LOOK_S = 0.2
@@ -379,6 +379,3 @@ class Member:
     def _admit(self, request: dict[str, Any]) -> dict[str, Any]:
         folder = self._duties.authority.folder if self._duties.authority else None
         return admit(self.etcd, self.keys, self.seat, request, folder)
-
-
-__all__ = ("Duties", "Member")

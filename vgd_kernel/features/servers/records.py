@@ -137,6 +137,3 @@ def _ledger(records: Records) -> dict[str, Any]:
             ledger[field] = json.loads(records[key])
     ledger["issued"].sort(key=lambda entry: entry["issued_s"])
     return ledger
-
-
-__all__ = ("AuthorityRecords", "Records", "SecretRecords")

@@ -122,6 +122,3 @@ def _applied(connection: sqlite3.Connection) -> int:
     if not connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'replica'").fetchall():
         return NOTHING
     return int(connection.execute("SELECT applied FROM replica").fetchall()[0][0])
-
-
-__all__ = ("NOTHING", "DivergedError", "Replica")

@@ -138,6 +138,3 @@ class Roster:
             }
             for status in statuses
         ]
-
-
-__all__ = ("MAX_CLOCK_OFFSET_S", "Roster", "Status")

@@ -142,15 +142,3 @@ def _require_free(host: str, port: int) -> None:
             f"Cannot use port {port} of {host}: {error.strerror}. Four consecutive free ports on "
             "a local address are required. Correct VGD_SERVER_PORT or VGD_LISTEN."
         ) from None
-
-
-__all__ = (
-    "CLIENTS",
-    "MEMBERS",
-    "SCHEDULER",
-    "Address",
-    "Seat",
-    "choose_place",
-    "own_folder",
-    "require_extra",
-)

@@ -157,6 +157,3 @@ class Sharing:
 
     def _unseal(self, data: bytes) -> Records:
         return dict(json.loads(zlib.decompress(self._keys.unseal(data))))
-
-
-__all__ = ("SHARED", "Sharing", "Source", "digests", "merge")

@@ -50,6 +50,3 @@ class NoCluster:
 
     async def close(self) -> None:
         """There is nothing to stop."""
-
-
-__all__ = ("NoCluster",)

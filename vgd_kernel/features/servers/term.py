@@ -13,10 +13,10 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Sequence
 
-from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.servers import log
 from vgd_kernel.features.servers.errors import EtcdRefusedError, NoMajorityError, NotLeaderError
 from vgd_kernel.features.servers.etcd import Etcd
+from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.sqlite import Statement
 
 PATIENCE = 3
@@ -129,6 +129,3 @@ class NoTerm:
 
     def fail(self, reason: str) -> None:
         """There is nothing to give up."""
-
-
-__all__ = ("PATIENCE", "NoTerm", "Term")

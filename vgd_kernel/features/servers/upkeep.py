@@ -43,6 +43,3 @@ def is_full(error: Exception) -> bool:
 def _trim(etcd: Etcd, applied: Sequence[int], *, spare: int) -> None:
     with contextlib.suppress(EtcdRefusedError):  # nothing has happened since the last compaction
         log.trim(etcd, log.trim_point(applied, spare=spare))
-
-
-__all__ = ("is_full", "make_room", "trim_log")

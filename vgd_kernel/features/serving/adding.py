@@ -122,13 +122,3 @@ def add_source(
     return add_content(
         registry, name, content, recipe, source=source, metrics=metrics, features=features
     )
-
-
-__all__ = (
-    "MOST_FILE_BYTES",
-    "PICKLE_ADVICE",
-    "add_content",
-    "add_source",
-    "read_file",
-    "read_source",
-)

@@ -267,6 +267,3 @@ def _number(request: Request) -> int:
 def _check_count(rows: Rows, most: int, advice: str) -> None:
     if len(rows) > most:
         raise TooLargeError(f"Got {len(rows):,} rows; the limit is {most:,}. {advice}")
-
-
-__all__ = ("LIMITS", "make_app")

@@ -207,6 +207,3 @@ def _fail(batch: list[_Request], error: Exception) -> None:
     for _, answer in batch:
         if not answer.done():
             answer.set_exception(error)
-
-
-__all__ = ("BATCH_ROWS", "MOST_WAITING_ROWS", "Batcher", "Capacity")

@@ -100,16 +100,3 @@ def documented(request: type, response: type | None = None) -> dict[str, Any]:
 def components(*kinds: type) -> dict[str, Any]:
     """Return the schemas of bodies by name."""
     return msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")[1]
-
-
-__all__ = (
-    "MOST_BODY_BYTES",
-    "MOST_JOB_ROWS",
-    "MOST_ROWS",
-    "PredictRequest",
-    "PredictResponse",
-    "answer",
-    "components",
-    "documented",
-    "read",
-)

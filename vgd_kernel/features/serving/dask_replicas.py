@@ -168,6 +168,3 @@ def _answer(batch: _Batch, content: bytes | None) -> tuple[str, Outputs | VgdErr
 @pickled_as(_ADDRESS)
 def _unload(key: str) -> None:
     _loaded.pop(key, None)
-
-
-__all__ = ("DaskReplica", "DaskReplicas")

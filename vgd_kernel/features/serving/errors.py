@@ -32,6 +32,3 @@ class BusyError(QueueFullError):
 def brief(error: BaseException) -> str:
     """Return the text of a library's error in one short line."""
     return " ".join(str(error).split())[:300].rstrip(".") or type(error).__name__
-
-
-__all__ = ("BusyError", "DataError", "TooLargeError", "UnknownModelError", "brief")

@@ -54,6 +54,3 @@ class Metrics(Collector):
                     metric.add_metric((predictor.name, str(number)), getattr(batcher, name))
             yield metric
         yield GaugeMetricFamily(JOBS.name, JOBS.sentence, value=self._jobs.running)
-
-
-__all__ = ("Metrics",)

@@ -69,6 +69,3 @@ def _failure(error: BaseException) -> FlowError:
     lines = [frame.lineno for frame in frames if frame.filename == _FILE]
     where = f" on line {lines[-1]}" if lines else ""
     return FlowError(f"The model raised {type(error).__name__}{where}: {brief(error)}")
-
-
-__all__ = ("FunctionModel", "check_function")

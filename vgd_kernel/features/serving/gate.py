@@ -46,6 +46,3 @@ class Gate:
             "origin. To use it behind a proxy, start it with --token-file."
         )
         return JSONResponse({"error": error}, 403)
-
-
-__all__ = ("OPEN_PATHS", "Gate")

@@ -22,8 +22,8 @@ from vgd_kernel.features.serving.predictor import Predictor
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.replicas import StartReplica, ThreadReplica
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
-from vgd_kernel.system.http import is_loopback
 
 DRAIN_LIMIT_S = 10
 """How long requests under way may take when the service ends."""
@@ -168,6 +168,3 @@ def _listen(host: str, port: int) -> socket.socket:
     # asyncio sets this only for sockets that name their protocol; without it answers wait 40 ms
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return listener
-
-
-__all__ = ("ModelService",)

@@ -101,6 +101,3 @@ def _texts(row: Any) -> list[str]:
             f"Invalid row {str(row)[:80]}; expected a string, or an object with text and text_pair."
         )
     return texts
-
-
-__all__ = ("HubModel", "archive_of")

@@ -136,6 +136,3 @@ async def _work(job: Job, batcher: Batcher, rows: Rows, is_single: bool) -> None
         job.done += len(step)
     result = prediction_of(batcher.version, outputs, is_single=is_single)
     job.state, job.outcome = "succeeded", {"result": result}
-
-
-__all__ = ("MOST_JOBS", "MOST_RUNNING", "Job", "Jobs")

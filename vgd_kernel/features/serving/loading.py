@@ -75,6 +75,3 @@ def check_outputs(outputs: Outputs, rows: Rows) -> Outputs:
                 f"The model returned {seen} as {name} for {len(rows)} rows; expected one per row."
             )
     return outputs
-
-
-__all__ = ("Loaded", "check_outputs", "load", "needing")

@@ -20,5 +20,3 @@ OF_BATCHERS = (
 """Each is named after an attribute of `Batcher`."""
 
 METRICS = (REQUESTS, ERRORS, JOBS, *OF_BATCHERS)
-
-__all__ = ("ERRORS", "JOBS", "METRICS", "OF_BATCHERS", "REQUESTS")

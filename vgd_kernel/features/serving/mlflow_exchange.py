@@ -200,6 +200,3 @@ def _object(body: bytes, *, strict: bool) -> dict[str, Any]:
                 "The server did not return JSON. Check that it is an MLflow tracking server."
             ) from None
         return {}
-
-
-__all__ = ("export_model", "import_model")

@@ -119,6 +119,3 @@ class _PythonFunction:
 def _load_pyfunc(path: str) -> _PythonFunction:
     """Load a model for MLflow, which calls this by its name."""
     return _PythonFunction(Path(path))
-
-
-__all__ = ("MANIFEST", "Imported", "files_of", "read_model")

@@ -65,6 +65,3 @@ class Predictions(Protocol):
 
     async def receive(self, request: Mapping[str, Any]) -> int:
         """Take a piece of a model's file from a server; return how many bytes of it are here."""
-
-
-__all__ = ("Predicting", "Prediction", "Predictions", "Where")

@@ -194,6 +194,3 @@ def _saved(model: Any, *, batched: bool) -> tuple[bytes, Recipe]:
         f"Unsupported model type {type(model).__name__}; expected a scikit-learn estimator, a "
         "function, an ONNX model, a file or a Hugging Face name. Export other models to ONNX."
     )
-
-
-__all__ = ("ModelRegistry",)

@@ -110,6 +110,3 @@ def _tensor(argument: Any) -> Tensor:
     element = argument.type.removeprefix("tensor(").removesuffix(")")
     shape = tuple(size if isinstance(size, int) else -1 for size in argument.shape)
     return Tensor(argument.name, _DATATYPES.get(element, element.upper()), shape)
-
-
-__all__ = ("OnnxModel",)

@@ -91,6 +91,3 @@ def _varint(number: int) -> bytes:
 
 def _field(number: int, value: bytes) -> bytes:
     return _varint(number << 3 | 2) + _varint(len(value)) + value
-
-
-__all__ = ("neighbour", "with_weights")

@@ -136,6 +136,3 @@ def _output(name: str, values: list[Any], datatype: str | None) -> dict[str, Any
         datatype, shape = "BYTES", (len(values),)
         data = [v if isinstance(v, str) else msgspec.json.encode(v).decode() for v in values]
     return {"name": name, "datatype": datatype, "shape": shape, "data": data}
-
-
-__all__ = ("InferenceRequest", "metadata", "response", "rows_in")

@@ -155,6 +155,3 @@ class Predictor:
 
 def _listed(traffic: Traffic) -> str:
     return " and ".join(map(str, traffic))
-
-
-__all__ = ("FOLLOW_EVERY_S", "UNLOAD_AFTER_S", "Catalogue", "Predictor")

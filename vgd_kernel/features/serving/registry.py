@@ -219,6 +219,3 @@ def _account() -> str:
         return getpass.getuser()
     except (KeyError, OSError):  # a container whose user has no name
         return "unknown"
-
-
-__all__ = ("Registry",)

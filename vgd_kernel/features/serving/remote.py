@@ -78,6 +78,3 @@ class RemoteModel:
             ) from None
         except (aiohttp.ClientError, ValueError) as error:
             return 0, brief(error).encode()
-
-
-__all__ = ("RemoteModel",)

@@ -102,6 +102,3 @@ def load_file(file: str, recipe: dict[str, Any], features: list[str]) -> Loaded:
 def run_model(model: Loaded, rows: Rows) -> Outputs:
     """Run a batch; called inside a sandbox."""
     return model(rows)
-
-
-__all__ = ("Replica", "SandboxReplica", "StartReplica", "ThreadReplica", "load_file", "run_model")

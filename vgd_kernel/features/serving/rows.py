@@ -121,16 +121,3 @@ def prediction_of(version: Version, outputs: Outputs, *, is_single: bool) -> Pre
     values = {name: each[0] for name, each in outputs.items()} if is_single else dict(outputs)
     first = values.pop(next(iter(values)))
     return Prediction(version.name, version.recipe.kind, version.version, first, values)
-
-
-__all__ = (
-    "MOST_DEPTH",
-    "Model",
-    "Outputs",
-    "Rows",
-    "features_of",
-    "in_groups",
-    "plain",
-    "prediction_of",
-    "rows_of",
-)

@@ -27,6 +27,3 @@ def _predictions(settings: Settings) -> Predictions:
     from vgd_kernel.features.serving.service import RegisteredModels
 
     return RegisteredModels(Registry(models_folder(settings)))
-
-
-__all__ = ("services",)

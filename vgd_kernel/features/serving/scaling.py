@@ -49,6 +49,3 @@ class Scaler:
             self._spare_since_s = None
             return replicas - 1
         return replicas
-
-
-__all__ = ("GROW_AFTER_S", "SHRINK_AFTER_S", "Scaler")

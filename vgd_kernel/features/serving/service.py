@@ -93,6 +93,3 @@ class _Deployed:
             is_shared = self._registry.identity() == self._shipment.registry
             self._source = self._registry if is_shared else self._shipment
         return self._source
-
-
-__all__ = ("RegisteredModels",)

@@ -119,6 +119,3 @@ async def _send(registry: Registry, worker: Worker, version: Version) -> None:
         content = content or await asyncio.to_thread(registry.read, version)
         data = base64.b64encode(content[offset : offset + PIECE_BYTES]).decode()
         offset = await worker.request("model", **file, offset=offset, data=data)
-
-
-__all__ = ("Shipment", "receive", "ship")

@@ -176,6 +176,3 @@ def saved(estimator: Any) -> tuple[bytes, tuple[str, ...]]:
     except Exception as error:  # noqa: BLE001 - whatever a part of it raises
         raise FlowError(f"skops cannot save the estimator: {brief(error)}.") from None
     return content, tuple(sorted(set(skops.io.get_untrusted_types(data=content)) - DATA_TYPES))
-
-
-__all__ = ("SklearnModel", "saved")

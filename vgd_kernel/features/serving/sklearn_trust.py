@@ -21,5 +21,3 @@ _NAMES = {
 DATA_TYPES = frozenset(
     f"{module}.{name}" for module, names in _NAMES.items() for name in names.split()
 )
-
-__all__ = ("DATA_TYPES",)

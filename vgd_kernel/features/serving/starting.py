@@ -77,6 +77,3 @@ def scheduler_of(describe: Callable[[], dict[str, object]], limit_s: float = 60.
             )
         time.sleep(0.2)
     return str(cluster["scheduler"])
-
-
-__all__ = ("scheduler_of", "start_service")

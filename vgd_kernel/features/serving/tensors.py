@@ -49,6 +49,3 @@ def array_of(values: Any, tensor: Tensor) -> Any:
 def datatype_of(array: Any) -> str:
     """Return the protocol's name for the type of an array."""
     return next((name for name, dtype in DTYPES.items() if array.dtype == dtype), "BYTES")
-
-
-__all__ = ("DTYPES", "array_of", "datatype_of")

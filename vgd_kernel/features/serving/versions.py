@@ -140,17 +140,3 @@ class Split:
         chosen = max(self._credit, key=self._credit.__getitem__)
         self._credit[chosen] -= 1
         return chosen
-
-
-__all__ = (
-    "Digest",
-    "Kind",
-    "Recipe",
-    "Signature",
-    "Split",
-    "Tensor",
-    "Traffic",
-    "Version",
-    "check_name",
-    "shares",
-)

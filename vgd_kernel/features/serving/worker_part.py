@@ -10,6 +10,3 @@ from vgd_kernel.features.serving.model import Predictions
 def attach(endpoint: Any, host: Any, options: Any) -> None:
     """Add the operation."""
     endpoint.operations["model"] = lambda request: host.service(Predictions).receive(request)
-
-
-__all__ = ("attach",)

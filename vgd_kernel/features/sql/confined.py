@@ -177,6 +177,3 @@ def serve(
         if database.engine == "duckdb" and database.file:
             session.close()  # the workers of other nodes wait for the file
     return {"results": results, "missing": list(map(list, session.functions.missing))}
-
-
-__all__ = ("ConfinedConnection", "open_session", "serve")

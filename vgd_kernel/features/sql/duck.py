@@ -324,6 +324,3 @@ class DuckDriver:
                 self._connection.remove_function(self._registered.pop())
         if hasattr(self, "_connection"):
             self._connection.close()
-
-
-__all__ = ("DuckDriver",)

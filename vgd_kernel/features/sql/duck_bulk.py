@@ -55,6 +55,3 @@ def as_table(rows: Sequence[Sequence[Any]]) -> Any:
         except (pyarrow.ArrowException, OverflowError, TypeError):
             return None
     return pyarrow.table(arrays)
-
-
-__all__ = ("SOURCE", "as_select", "as_table")

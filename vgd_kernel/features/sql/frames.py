@@ -101,6 +101,3 @@ def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool)
         if len(zones) == 1:  # pandas 2 infers nanoseconds, which end in 2262
             dtype = pd.DatetimeTZDtype("us", zone) if (zone := zones.pop()) else "datetime64[us]"
     return pd.Series(cells, dtype=dtype)
-
-
-__all__ = ("fits_float", "frame_of", "restored")

@@ -96,6 +96,3 @@ def _cosine(value: bytes | list[float] | None, question: bytes | None) -> float 
     first, second = np.frombuffer(data, np.float32), np.frombuffer(question, np.float32)
     lengths = float(np.linalg.norm(first) * np.linalg.norm(second))
     return float(first @ second) / lengths if lengths else None
-
-
-__all__ = ("Fetch", "ModelFunctions")

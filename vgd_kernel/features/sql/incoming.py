@@ -217,15 +217,3 @@ def _cells(column: str, array: Any, type: str, engine: Engine) -> list[Any]:
     if type.startswith("TIMESTAMP"):
         return [cell and cell.isoformat() for cell in cells]
     return list(map(plain, cells))
-
-
-__all__ = (
-    "NUMERIC",
-    "TEMPORAL",
-    "Bound",
-    "Incoming",
-    "bind",
-    "is_table",
-    "keeping_types",
-    "quoted",
-)

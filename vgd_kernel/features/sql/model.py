@@ -198,22 +198,3 @@ def read_only_error(database: Database, what: str = "this statement") -> SqlErro
     else:
         text = f"The node is read-only and cannot run {what}. Turn off Read-only to write."
     return SqlError(text, "sql-read-only")
-
-
-__all__ = (
-    "Arguments",
-    "AskModel",
-    "BulkError",
-    "Connection",
-    "Database",
-    "Databases",
-    "Engine",
-    "IfExists",
-    "Output",
-    "Purpose",
-    "Result",
-    "SqlError",
-    "read_only_error",
-    "statement_refusal",
-    "too_slow",
-)

@@ -253,6 +253,3 @@ def _bound(value: Any) -> Any:
     if isinstance(value, Mapping):
         return json.dumps(value, ensure_ascii=False, default=str)
     return value.tolist() if hasattr(value, "tolist") else value
-
-
-__all__ = ("ServerDriver",)

@@ -182,6 +182,3 @@ def from_stream(data: Any) -> Any:
     table = pyarrow.ipc.open_stream(data).read_all()
     table.validate(full=True)
     return table
-
-
-__all__ = ("Fetched", "from_stream", "plain", "to_stream")

@@ -24,6 +24,3 @@ def _databases() -> Databases:
     from vgd_kernel.features.sql.service import SqlDatabases
 
     return SqlDatabases()
-
-
-__all__ = ("services",)

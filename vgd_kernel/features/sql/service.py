@@ -31,6 +31,3 @@ class SqlDatabases:
             return ThreadedConnection(replace(database, timeout_s=limit_s), ask)
         assert sandboxes is not None, "a confining policy needs sandboxes"
         return ConfinedConnection(database, ask, policy, sandboxes)
-
-
-__all__ = ("SqlDatabases",)

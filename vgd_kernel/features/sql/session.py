@@ -389,6 +389,3 @@ class Session:
                     "sql-rows",
                 )
         return total
-
-
-__all__ = ("Driver", "Rows", "Session", "script_of")

@@ -319,6 +319,3 @@ def _bound(value: Any) -> Any:
     if isinstance(value, (list, tuple, Mapping)):
         return json.dumps(value, ensure_ascii=False, default=_bound)
     return value.isoformat() if hasattr(value, "isoformat") else plain(value)
-
-
-__all__ = ("SqliteDriver",)

@@ -231,6 +231,3 @@ def _statement(tokens: Sequence[str], words: Sequence[str], positions: Iterator[
             pieces[-1].append("?" if text == "??" else text)
     is_query = words[0] in _QUERIES and _CHANGES.isdisjoint(words)
     return Statement(tuple(map("".join, pieces)), tuple(keys), words[0], is_query)
-
-
-__all__ = ("MOST_CHARACTERS", "Script", "Statement", "parse_script", "tokens_of", "unquoted")

@@ -147,6 +147,3 @@ class ThreadedConnection:
             with self._interrupting:
                 pass  # an interruption that is on its way to a server must not hit this call
             call()
-
-
-__all__ = ("ThreadedConnection",)

@@ -64,6 +64,3 @@ def collate_times(sql: str, values: Sequence[Any], *, only_days: bool = False) -
         return COLLATE + token[0] if token["list"] else token[0] + COLLATE  # IN uses the left one's
 
     return _VALUE.sub(collated, sql)
-
-
-__all__ = ("COLLATE", "COLLATION", "collate_times", "compare_times")

@@ -102,6 +102,3 @@ def inserted_names(
         sources = [unquoted("".join(item).removeprefix(":")) for item in items]
         pairs = zip(incoming if {*sources} <= {"*", "?"} else sources, targets, strict=False)
         yield from ((source, types.get(target, "")) for source, target in pairs)
-
-
-__all__ = ("calculated_names", "inserted_names", "sorted_names", "summed_columns")

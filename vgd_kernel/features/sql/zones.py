@@ -53,6 +53,3 @@ def local_time(value: Any, zone: str) -> Any:
     if moment.tzinfo is None:
         return value
     return moment.astimezone(ZoneInfo(named_zone(zone))).replace(tzinfo=None).isoformat()
-
-
-__all__ = ("LOCAL_TIME", "as_written", "local_time", "named_zone", "with_local_times")

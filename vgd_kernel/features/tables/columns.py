@@ -504,6 +504,3 @@ def expression_of(syntax: Syntax) -> Any:
         return next(apply for word, _, apply in _OPERATORS.values() if word == name)(*parts)
     first = parts[0] if isinstance(parts[0], Column) else col.lit(parts[0])
     return first.is_in(parts[1:]) if name == "in" else getattr(first, name)(*parts[1:])
-
-
-__all__ = ("Column", "Columns", "SortKey", "col", "column_name", "expression_of", "formula_of")

@@ -25,6 +25,3 @@ def chart_page(figure: Any, title: str, moment: datetime.datetime) -> str:
     return page_html(
         tiles, title=title, text="", warnings=(), moment=moment, columns=1, decimal="."
     )
-
-
-__all__ = ("chart_page", "write_table")

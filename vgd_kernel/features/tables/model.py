@@ -37,6 +37,3 @@ class Publishing(Protocol):
         Raises:
             VgdError: This machine has no browser for it, or the browser failed.
         """
-
-
-__all__ = ("PAGE_SUFFIX", "PDF_SUFFIX", "REPORT_MIME", "Publishing")

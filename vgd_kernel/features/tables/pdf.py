@@ -104,6 +104,3 @@ def _run(command: list[str], timeout_s: float) -> bytes:
             ) from None
         log.seek(0)
         return log.read()
-
-
-__all__ = ("BROWSERS", "PdfError", "find_browser", "to_pdf")

@@ -107,6 +107,3 @@ class Previews(Protocol):
         Raises:
             FlowError: Shown below the form; a `FieldError` at its field.
         """
-
-
-__all__ = ("PREVIEW_ROWS", "Arrival", "FieldError", "Preview", "Previews", "Term")

@@ -34,6 +34,3 @@ class LocalPublishing:
     def to_pdf(self, html: str) -> bytes:
         """See `Publishing.to_pdf`."""
         return to_pdf(html)
-
-
-__all__ = ("LocalPublishing",)

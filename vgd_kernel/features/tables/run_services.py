@@ -31,6 +31,3 @@ def _publishing() -> Publishing:
     from vgd_kernel.services.run_record import FOLDER_VARIABLE
 
     return LocalPublishing(whole_environment().get(FOLDER_VARIABLE, ""))
-
-
-__all__ = ("services",)

@@ -22,5 +22,3 @@ class TableSettings(BaseModel):
 
 
 TABLES = {"tables": TableSettings}
-
-__all__ = ("TABLES", "TableSettings")

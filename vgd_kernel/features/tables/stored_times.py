@@ -41,6 +41,3 @@ def with_stored_time_format(rows: Any, database: Any, table: str, columns: dict[
         return cells
 
     return map(formatted, rows) if formats else rows
-
-
-__all__ = ("with_stored_time_format",)

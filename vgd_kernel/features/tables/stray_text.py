@@ -33,6 +33,3 @@ async def with_numbers(ctx: Context, msg: Message, frame: Any, names: Iterable[s
         ctx.log(warning, level="warn")
     add_warnings(msg, table.warnings)
     return await asyncio.to_thread(work_out, code, {table.name: frame})
-
-
-__all__ = ("numeric_text_columns", "with_numbers")

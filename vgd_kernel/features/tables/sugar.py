@@ -213,5 +213,3 @@ SUGAR = {
     ),
     "report": Sugar(example='flow.gather(table, chart).report("Sales", path="sales.html")'),
 }  # fmt: skip
-
-__all__ = ("SUGAR",)

@@ -92,6 +92,3 @@ class UpgradeCalls(BaseClient):
             except ServerError as error:
                 if 400 <= (error.status or 0) < 500 or time.monotonic() - heard_s > OUTAGE_S:
                     raise
-
-
-__all__ = ("UpgradeCalls",)

@@ -175,6 +175,3 @@ class Driver:
         await self._ask(link, "install", lock=lock.to_json(), timeout_s=self.upgrade.timeout_s)
         device.installs += 1
         note("")
-
-
-__all__ = ("Driver",)

@@ -27,6 +27,3 @@ def why_skipped(card: WorkerCard) -> str:
         return ""
     too_old = f"Version {card.version} cannot be upgraded remotely. Upgrade it once on its machine."
     return next((text for name, text in REFUSALS.items() if card.can(name)), too_old)
-
-
-__all__ = ("OWN_WORKER", "REFUSALS", "UPGRADE", "why_skipped")

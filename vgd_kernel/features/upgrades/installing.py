@@ -102,6 +102,3 @@ async def _check_import(python: Path, timeout_s: float) -> None:
     if process.returncode:
         cause = last_lines(errors)[:500] or f"Python {describe_exit(process.returncode)}"
         raise PackageError(f"The new version cannot be imported: {cause.rstrip('.')}.")
-
-
-__all__ = ("install", "reusable")

@@ -115,6 +115,3 @@ def find_needs(new: Metadata, running: Packages, base: Packages) -> dict[str, li
         "constraints": sorted({f"{n.name}{n.specifier}" for n in limits if n.specifier and unmet}),
         "pins": sorted(f"{name}=={base[name].version}" for name in staying if unmet),
     }
-
-
-__all__ = ("Metadata", "find_needs", "read_packages")

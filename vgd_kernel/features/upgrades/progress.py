@@ -154,6 +154,3 @@ class Upgrade(BaseModel):
                 for name, each in self.devices.items()
             ],
         }
-
-
-__all__ = ("RETURN_S", "UNDER_WAY", "DeviceProgress", "Upgrade")

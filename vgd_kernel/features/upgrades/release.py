@@ -120,6 +120,3 @@ def _plain(line: str) -> str:
         if not (need.url or need.marker or is_file):
             return str(need)
     raise PackageError(f"The requirement {line!r} is not a package name with a version.")
-
-
-__all__ = ("Release", "from_index", "from_wheel", "lock_for")

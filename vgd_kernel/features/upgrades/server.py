@@ -16,6 +16,3 @@ def setup(platform: Platform) -> Hooks:
     upgrades = Upgrades(platform[Deployments], platform[Devices], table, cache)
     platform.provide(upgrades=upgrades)
     return Hooks(start=upgrades.resume, stop=upgrades.close, has_work=upgrades.is_running)
-
-
-__all__ = ("setup",)

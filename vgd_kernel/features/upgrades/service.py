@@ -178,6 +178,3 @@ class Upgrades:
             wanted = f"the labels {describe_labels(request.labels)}" if request.labels else "joined"
             raise UnknownWorkerError(f"No device has {wanted}. Check `vgd device list`.")
         return {name: DeviceProgress(version=known[name]["version"]) for name in sorted(names)}
-
-
-__all__ = ("UnknownUpgradeError", "UpgradeRequest", "UpgradeStateError", "Upgrades")

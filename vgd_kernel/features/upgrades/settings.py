@@ -15,5 +15,3 @@ class UpgradeSettings(BaseModel):
 
 
 TABLES = {"upgrades": UpgradeSettings}
-
-__all__ = ("TABLES", "UpgradeSettings")

@@ -32,6 +32,3 @@ class UpgradeTable:
                 "WHERE number <= (SELECT max(number) FROM worker_upgrade) - ?",
                 (HISTORY,),
             )
-
-
-__all__ = ("HISTORY", "UpgradeTable")

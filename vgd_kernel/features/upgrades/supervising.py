@@ -115,6 +115,3 @@ class Supervisor:
             self._tail = (self._tail + data)[-_TAIL_BYTES:]
             with suppress(OSError), open(2, "wb", closefd=False) as log:  # noqa: ASYNC230
                 log.write(data)
-
-
-__all__ = ("INTERRUPTED", "RESTART_CODE", "Supervisor", "roll_back")

@@ -81,6 +81,3 @@ class Judge:
             is_silent = self._last is not None and elapsed_s - self._heard_s > SILENT_S
             cause = "it stopped responding" if is_silent or not self._problem else self._problem
             self.failure = f"The new version was not healthy within {trial.timeout_s:g} s: {cause}."
-
-
-__all__ = ("REPORT_S", "Judge", "Report", "problem_in")

@@ -164,6 +164,3 @@ class Upgrader:
         logger.info("Restarting to upgrade to %s", new.version)
         self._restart.request()
         return list(flows)
-
-
-__all__ = ("Upgrader",)

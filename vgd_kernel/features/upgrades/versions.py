@@ -126,6 +126,3 @@ class Versions:
         for path in self.folder.glob("*/"):
             if path.resolve() != Path(sys.prefix).resolve():
                 self.remove(path.name)
-
-
-__all__ = ("PROJECT", "Base", "Installation", "State", "Trial", "UpgradeId", "Versions")

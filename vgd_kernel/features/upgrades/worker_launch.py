@@ -100,6 +100,3 @@ def _try(versions: Versions, state: State, home: Home, restart: Restart) -> str:
     if code is not None:
         raise SystemExit(code)
     replace_process(restart.command, restart.environment, restart.folder)
-
-
-__all__ = ("launch",)

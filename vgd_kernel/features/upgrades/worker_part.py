@@ -50,6 +50,3 @@ def _capability(options: WorkerOptions) -> str:
         if read_settings(restart.folder, restart.environment)[UpgradeSettings].allow_upgrades:
             return UPGRADE if options.home else "no-upgrade:ephemeral"
     return "no-upgrade:opted-out"
-
-
-__all__ = ("attach",)

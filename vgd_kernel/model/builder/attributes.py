@@ -13,5 +13,3 @@ FLOW_ATTRIBUTES = frozenset("""
 NODE_ATTRIBUTES = frozenset("""
     config configure entry flow id move port remove set
 """.split())  # fmt: skip # noqa: SIM905
-
-__all__ = ("FLOW_ATTRIBUTES", "NODE_ATTRIBUTES")

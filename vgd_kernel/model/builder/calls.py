@@ -180,6 +180,3 @@ def _place(call: Call, entry: Mapping[str, Any], built: Built, registry: Registr
         arguments["raw"] = arguments.get("raw", {}) | raw
     if omit := [key for key in expected if key not in entry]:
         arguments["omit"] = [*arguments.get("omit", ()), *omit]
-
-
-__all__ = ("Call", "Reference", "arguments_of", "call_of", "imports_of")

@@ -336,5 +336,3 @@ SUGAR = {
     "file in": Sugar(positional=("filename",), names={"allProps": "keep_properties"}),
     "watch": Sugar(lists=("files",)),
 }  # fmt: skip
-
-__all__ = ("SUGAR",)

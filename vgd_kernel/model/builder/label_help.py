@@ -60,6 +60,3 @@ def label_help(type: str, key: str, label: str) -> str:
     """Return the first sentence of a field's help, without its period."""
     label = label.rstrip(".")
     return _BY_FIELD.get((type, key)) or _BY_LABEL.get(label, label)
-
-
-__all__ = ("label_help",)

@@ -670,20 +670,3 @@ def switch_rule(test: str, *values: Any) -> dict[str, Any]:
     for key, value in zip(("v", "v2"), values, strict=False):
         rule[key], rule[f"{key}t"] = typed_input(value, OPERAND_TYPES)
     return rule
-
-
-__all__ = (
-    "ANY_TYPE",
-    "COMPARISONS",
-    "LIST_ITEM",
-    "OPERAND_TYPES",
-    "Change",
-    "Expressions",
-    "MessageExpression",
-    "Property",
-    "expr",
-    "jsonata_of",
-    "message_property",
-    "msg",
-    "typed_input",
-)

@@ -7,7 +7,8 @@ import re
 from collections.abc import Container, Iterable, Mapping
 from difflib import get_close_matches
 
-from vgd_kernel.model.builder.attributes import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
+from vgd_kernel.model.builder.attributes import FLOW_ATTRIBUTES as FLOW_ATTRIBUTES
+from vgd_kernel.model.builder.attributes import NODE_ATTRIBUTES as NODE_ATTRIBUTES
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import Registry
@@ -137,21 +138,3 @@ def did_you_mean(names: Iterable[str]) -> str:
     """Return a sentence that suggests names; empty when there are none."""
     *others, last = [*names] or [""]
     return last and f"Did you mean {', '.join(others)}{' or ' if others else ''}{last}?"
-
-
-__all__ = (
-    "FLOW_ATTRIBUTES",
-    "NODE_ATTRIBUTES",
-    "SUFFIX",
-    "attribute_name",
-    "by_keyword",
-    "canvas_name",
-    "did_you_mean",
-    "method_of_type",
-    "methods",
-    "nearest",
-    "resolve_type",
-    "snake_case",
-    "suggest_types",
-    "type_of_method",
-)

@@ -449,20 +449,3 @@ def annotation_of(kind: Any) -> str:
     if origin is dict and arguments:
         return f"Mapping[str, {annotation_of(arguments[1])}]"
     return "None" if kind is type(None) else str(getattr(kind, "__name__", "Any"))
-
-
-__all__ = (
-    "Fields",
-    "Parameter",
-    "Sugar",
-    "annotation_of",
-    "derived_parameters",
-    "hints_of",
-    "number_text",
-    "plain",
-    "seconds",
-    "text_number",
-    "typed_parameter",
-    "typed_rows",
-    "typed_values",
-)

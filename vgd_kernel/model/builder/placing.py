@@ -50,6 +50,3 @@ def free_position(
         return cls is not None and cls.spec.displays
 
     return free_spot(*start, type, entries, displays)
-
-
-__all__ = ("first_tab", "free_id", "free_position", "new_tab", "start_behind")

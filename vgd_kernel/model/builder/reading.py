@@ -206,6 +206,3 @@ def _python_value(text: str, type: str) -> Any:
         "env": expr.env, "jsonata": expr.jsonata, "date": expr.timestamp, "re": expr.regex,
     }  # fmt: skip
     return factories[type](str(text))
-
-
-__all__ = ("from_jsonata", "python_value")

@@ -262,5 +262,3 @@ INJECT = Sugar(
     ),
     example='flow.inject(42, topic="answer", repeat=timedelta(minutes=5))',
 )  # fmt: skip
-
-__all__ = ("CHANGE", "INJECT", "SWITCH", "switch_wires")

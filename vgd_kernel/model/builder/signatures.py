@@ -452,6 +452,3 @@ def _sugar() -> dict[str, Sugar]:
 def signature_of(cls: type[Node]) -> Signature:
     """Return the signature of the method that adds nodes of a type."""
     return Signature(cls, _sugar().get(builtin_type(cls), Sugar()))
-
-
-__all__ = ("OPTIONS", "PLACE", "Signature", "signature_of")

@@ -1,7 +1,5 @@
 """Values that stand for something in a flow, and values as the Python code that makes them."""
 
-# ruff: noqa: D105 - operators
-
 from __future__ import annotations
 
 import datetime
@@ -285,19 +283,3 @@ def _reads_plainly(text: str) -> bool:
     printable = all(character.isprintable() or character == "\n" for character in text)
     several = "\n" in text.strip("\n")
     return several and printable and '"""' not in text and "\\" not in text and text[-1] != '"'
-
-
-__all__ = (
-    "ATOM",
-    "Expression",
-    "NodeArgumentError",
-    "NodeId",
-    "Symbol",
-    "as_list",
-    "as_number",
-    "call_code",
-    "chain_code",
-    "id_or_name",
-    "is_keyword_argument",
-    "literal",
-)

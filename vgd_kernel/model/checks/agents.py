@@ -47,5 +47,3 @@ def _silent_tools(view: View) -> Iterator[Problem]:
 
 
 keep_moved_names(__name__)
-
-__all__ = ("check_agents",)

@@ -74,6 +74,3 @@ def _unused(view: View) -> Iterator[Problem]:
             action = "Select it in a node's form, or remove it."
             seen = "This config node is unused"
             yield finding(entry, "", seen, "", action, code="unused-config")
-
-
-__all__ = ("check_configs",)

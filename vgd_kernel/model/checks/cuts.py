@@ -84,6 +84,3 @@ def contexts_of(value: Any, key: str = "") -> set[str]:
     if isinstance(value, list):
         return set().union(*(contexts_of(item, key) for item in value))
     return set()
-
-
-__all__ = ("check_cuts", "contexts_of")

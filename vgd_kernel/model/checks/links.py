@@ -72,6 +72,3 @@ def _missing(
 def _unlinked(entry: Entry, seen: str) -> Problem:
     action = "Select a link in the node's form, or remove the node."
     return finding(entry, "links", f"This node {seen}", "", action, code="unlinked")
-
-
-__all__ = ("check_links",)

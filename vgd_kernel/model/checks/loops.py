@@ -70,6 +70,3 @@ def _cycles(targets: Mapping[str, list[str]]) -> Iterator[list[str]]:
                 position[step] = len(path)
                 path.append(step)
                 stack.append((step, iter(targets[step])))
-
-
-__all__ = ("check_loops",)

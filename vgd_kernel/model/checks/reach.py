@@ -130,6 +130,3 @@ def _inner(ports: Any) -> Iterator[str]:
         for end in wires if isinstance(wires, list) else ():
             if isinstance(end, Mapping):
                 yield str(end.get("id", ""))
-
-
-__all__ = ("check_reach", "steps_of")

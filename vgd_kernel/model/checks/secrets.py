@@ -16,10 +16,12 @@ from vgd_kernel.model.checks.view import Entry, View, finding
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.literal_secrets import (
     LITERAL_TYPES,
-    SHORTEST,
     is_secret_name,
     is_typed_as_text,
     looks_secret,
+)
+from vgd_kernel.model.literal_secrets import (
+    SHORTEST as SHORTEST,
 )
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.secrecy import SHOWN
@@ -190,6 +192,3 @@ def secrets_in_text(text: str) -> Iterator[str]:
 def _article(name: str) -> str:
     shown = re.sub(r"[\"'\[\]]", "", name).rpartition(".")[2]
     return f'a value for "{shown}"'
-
-
-__all__ = ("SHORTEST", "check_secrets", "secrets_in_text")

@@ -84,6 +84,3 @@ def _ends(port: Mapping[str, Any]) -> Iterator[tuple[str, int]]:
         if isinstance(wire, dict) and isinstance(wire.get("id"), str):
             number = wire.get("port", 0)
             yield wire["id"], number if isinstance(number, int) else 0
-
-
-__all__ = ("definition_of", "senders_of", "speaker", "takers_of")

@@ -89,6 +89,3 @@ class _Types:
             return frozenset()
         found = [self.given(source, name, depth + 1) for source in senders]
         return frozenset().union(*found) if all(found) else frozenset()
-
-
-__all__ = ("DEPTH", "check_types")

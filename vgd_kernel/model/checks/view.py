@@ -77,6 +77,3 @@ def finding(
         action=action,
         code=code,
     )
-
-
-__all__ = ("Entry", "View", "finding")

@@ -206,6 +206,3 @@ def json_error(text: str) -> str:
     "Expected property name or '}' in JSON at position 1 (line 1 column 2)"
     """
     return _Reader(text).fault() or "not JSON"
-
-
-__all__ = ("json_error",)

@@ -46,6 +46,3 @@ def quick_json(value: Any) -> str | None:
             return None
         level = [*chain.from_iterable(map(dict.values, dicts)), *chain.from_iterable(lists)]
     return None
-
-
-__all__ = ("quick_json",)

@@ -464,6 +464,3 @@ def _is_tree(value: Any) -> bool:
         elif not isinstance(item, (str, int, float, type(None))):
             return False
     return True
-
-
-__all__ = ("TIMEOUT_MS", "Evaluate", "Moments", "Stash", "compile_jsonata", "ends")

@@ -91,6 +91,3 @@ def _list_for(get: Callable[[str], Any], path: str, index: Any) -> Any:
         if type(item) in (dict, float):  # an integer could be the byte of a Buffer
             return [None] * index + [item] + [None] * (-1 - index)
     return get(path)
-
-
-__all__ = ("selection", "with_selections")

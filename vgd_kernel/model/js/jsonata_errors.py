@@ -306,6 +306,3 @@ def _of_comparison(said: str, text: str, evaluate: Try) -> str:
         return f"T2010: The expressions {sign} evaluate to numeric or string values"
     left, right = (to_json_text(seen.get(side)) for side in ("left", "right"))
     return f"T2009: The values {left} and {right} {sign} be of the same data type"
-
-
-__all__ = ("JsonataError", "Try", "blamed", "jsonata_error", "parts")

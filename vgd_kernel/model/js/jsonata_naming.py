@@ -153,6 +153,3 @@ def _branches(text: str) -> list[str]:
             if choices == 0:
                 return [text[:asked], text[asked + 1 : start], text[start + 1 :]]
     return [text] if asked < 0 else [text[:asked], text[asked + 1 :]]
-
-
-__all__ = ("LEGACY", "Evaluate", "naming")

@@ -124,6 +124,3 @@ class ReferenceExpression:
             return _encode({"value": self._functions[name](*arguments)})
         except Exception as error:  # noqa: BLE001 - thrown in the expression that called
             return _encode({"error": jsonata_error(str(error), self._source)})
-
-
-__all__ = ("ReferenceExpression",)

@@ -420,18 +420,3 @@ def wrong_range(expression: str) -> str:
                 return f'S0202: Expected "{_CLOSING[opened[-1]]}", got ".."'
             opened[-1] = "["
     return ""
-
-
-__all__ = (
-    "FUNCTIONS",
-    "Token",
-    "read_numeral",
-    "register_functions",
-    "register_patterns",
-    "replaced",
-    "rewritten",
-    "tokens",
-    "with_numerals",
-    "with_patterns",
-    "wrong_range",
-)

@@ -126,6 +126,3 @@ class ObjectValue(dict[str, Any]):
         if self.kind == "regexp":
             return f"/{self.held[0]}/{self.held[1]}"
         return {"map": "[object Map]", "set": "[object Set]"}.get(self.kind)
-
-
-__all__ = ("BigInt", "FunctionValue", "Lent", "ObjectValue", "SymbolValue")

@@ -51,6 +51,3 @@ def library(ctx: Context, name: Literal["moment", "xml", "yaml"]) -> Callable[..
         return result
 
     return call
-
-
-__all__ = ("engine_for", "library", "process_engine")

@@ -77,6 +77,3 @@ def _packed(value: Any) -> dict[str, Any]:
     if isinstance(value, Moment):
         return {"moment": value.state}
     return {} if value is UNDEFINED else {"value": value}
-
-
-__all__ = ("Moment", "MomentLibrary")

@@ -360,6 +360,3 @@ def tokenize(text: str) -> list[Token]:
         ExpressionError: A tag or section is not closed; says where.
     """
     return _Reader(text).read()
-
-
-__all__ = ("LookUp", "Token", "compile_template", "tokenize")

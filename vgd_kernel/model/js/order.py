@@ -38,6 +38,3 @@ def in_order(value: Mapping[Any, Any]) -> Mapping[Any, Any]:
 
 def _is_index(key: str) -> bool:
     return key == "0" or (key[0] != "0" and len(key) <= _DIGITS and key.isascii())
-
-
-__all__ = ("has_indices", "in_order")

@@ -219,6 +219,3 @@ def _numbered(match: re.Match[str], digits: str, literal: str) -> str:
         if len(digits) >= length and 1 <= number <= match.re.groups:
             return (match[number] or "") + digits[length:]
     return literal
-
-
-__all__ = ("compile_regex", "replacer", "translate")

@@ -51,6 +51,3 @@ def certificate_fault(number: int) -> tuple[str, str | None]:
         return "ERR_TLS_CERT_ALTNAME_INVALID", None
     code, words = _CERTIFICATES.get(number, ("CERT_UNTRUSTED", None))
     return code, words if words is None or number == 10 else f"{words}; {_ADVICE}"
-
-
-__all__ = ("certificate_fault", "described")

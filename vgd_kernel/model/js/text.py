@@ -79,6 +79,3 @@ def readable(data: bytes) -> str | None:
         return data.decode()
     except UnicodeDecodeError:
         return None
-
-
-__all__ = ("code_units", "decode_component", "from_base64", "from_code_units", "readable")

@@ -359,25 +359,3 @@ def ensured_text(value: Any) -> str:
     if isinstance(value, (bytes, bytearray)) or type_name(value) != "object":
         return to_text(value)
     return to_json_text(value)
-
-
-__all__ = (
-    "TypeName",
-    "called_text",
-    "ensured_text",
-    "is_number",
-    "less",
-    "loose_equal",
-    "number_text",
-    "own_keys",
-    "parse_float",
-    "strict_equal",
-    "to_iso",
-    "to_json_text",
-    "to_milliseconds",
-    "to_number",
-    "to_text",
-    "truthy",
-    "type_name",
-    "whole",
-)

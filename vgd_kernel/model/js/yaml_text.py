@@ -62,6 +62,3 @@ def _date(moment_ms: int) -> datetime.datetime:
         return _EPOCH + datetime.timedelta(milliseconds=moment_ms)
     except OverflowError:
         raise ExpressionError("A date is after the year 9999. Put it in quotes") from None
-
-
-__all__ = ("yaml_reader",)

@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import Any, Literal
 
 from vgd_kernel.model.canonical import canonical_entry, canonical_number
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.flow import Entry as Entry
 from vgd_kernel.model.node_names import display_name, is_generated_id
 from vgd_kernel.model.revisions.lines import Line, line_difference
 
@@ -199,14 +199,3 @@ def same(one: Any, other: Any) -> bool:
     if one is MISSING or other is MISSING:
         return False
     return repr(canonical_number(one)) == repr(canonical_number(other))
-
-
-__all__ = (
-    "MISSING",
-    "Entry",
-    "EntryDifference",
-    "EntryNames",
-    "FieldDifference",
-    "differences",
-    "same",
-)

@@ -93,6 +93,3 @@ def _hunks(lines: Sequence[Line]) -> list[Hunk]:
         else:
             replacement.append(text)
     return hunks
-
-
-__all__ = ("Line", "line_difference", "merge_texts")

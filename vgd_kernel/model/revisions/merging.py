@@ -206,6 +206,3 @@ def _without(entry: Mapping[str, Any], gone: set[str]) -> Entry:
     if _are_wires(fresh.get("wires")):
         fresh["wires"] = [[id for id in port if id not in gone] for port in fresh["wires"]]
     return fresh
-
-
-__all__ = ("Conflict", "Merged", "decide", "merge")

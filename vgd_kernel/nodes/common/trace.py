@@ -74,6 +74,3 @@ class Trace(Node):
             send(msg)
 
         return receive
-
-
-__all__ = ("Trace",)

@@ -30,6 +30,3 @@ class WireOutNode(Node):
         """Give the wire itself."""
         wires = ctx.service(Wires)  # type: ignore[type-abstract]  # by protocol
         return wires.wire(ctx.id, ctx.error).send
-
-
-__all__ = ("WireOutNode",)

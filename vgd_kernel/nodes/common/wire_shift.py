@@ -32,6 +32,3 @@ class WireShiftNode(Node):
         ctx.offer("shift", shift.to_json, reads=True)
         ctx.on_close(shift.flush)
         return shift.send
-
-
-__all__ = ("WireShiftNode",)

@@ -121,13 +121,3 @@ class DepthReport:
     def now(self) -> None:
         """Show the length at once."""
         self._ctx.status("blue", "dot", str(self._depth()))
-
-
-__all__ = (
-    "DepthReport",
-    "Interval",
-    "flush_count",
-    "is_only",
-    "quietly_after",
-    "second_output",
-)

@@ -391,18 +391,3 @@ def start_confined(
     compile_code(source)
     sandboxes = ctx.service(Sandboxes)  # type: ignore[type-abstract]  # asked for by protocol
     return sandboxes.handler(ctx, policy, NodeCode(source, on_start, on_stop))
-
-
-__all__ = (
-    "PythonNode",
-    "PythonStore",
-    "compile_code",
-    "is_body",
-    "load",
-    "load_in_folder",
-    "mentions_files",
-    "names",
-    "receiver",
-    "router",
-    "start_confined",
-)

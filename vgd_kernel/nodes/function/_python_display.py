@@ -73,6 +73,3 @@ def _bundle(value: Any) -> dict[str, Any]:
         return {"text/plain": repr(value)}
     bundle: dict[str, Any] = format_display_data(value)[0]
     return bundle
-
-
-__all__ = ("Display", "display_from_threads", "display_of")

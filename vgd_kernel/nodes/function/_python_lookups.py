@@ -95,6 +95,3 @@ def _is_lookup(use: ast.AST, parents: dict[ast.AST, ast.AST]) -> bool:
         case ast.Attribute(_, "get"):
             return getattr(parents[parent], "func", None) is parent
     return False
-
-
-__all__ = ("Entries", "mark_lookups")

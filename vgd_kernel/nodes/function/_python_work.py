@@ -119,6 +119,3 @@ def _codes(code: CodeType) -> Iterator[CodeType]:
     for inner in code.co_consts:
         if isinstance(inner, CodeType):
             yield from _codes(inner)
-
-
-__all__ = ("LOOP_NAMES", "PythonWork", "bound_to_loop", "loading_first")

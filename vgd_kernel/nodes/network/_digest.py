@@ -123,6 +123,3 @@ def digest_header(
         for name, value in fields.items()
         if value
     )
-
-
-__all__ = ("challenges_of", "digest_header")

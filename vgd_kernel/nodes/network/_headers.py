@@ -69,6 +69,3 @@ def update(headers: dict[str, Any], name: str, value: Any) -> None:
         del headers[known]
     if truthy(value):
         headers[name] = value
-
-
-__all__ = ("MARK", "Header", "drop_unchanged", "mark_of", "update")

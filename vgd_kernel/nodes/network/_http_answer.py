@@ -191,6 +191,3 @@ def set_cookies(answer: Answer, cookies: Any) -> None:
             answer.clear_cookie(name, options)
         else:
             answer.cookie(name, content, options)
-
-
-__all__ = ("Answer", "Headers", "set_cookies")

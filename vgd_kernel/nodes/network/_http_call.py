@@ -247,19 +247,3 @@ def is_direct(url: str, hosts: Iterable[str]) -> bool:
         elif host == name:
             return True
     return False
-
-
-__all__ = (
-    "check_url",
-    "clean_url",
-    "get_body",
-    "is_direct",
-    "make_body",
-    "proxy_of",
-    "query_string",
-    "response_cookies",
-    "take_cookies",
-    "with_query",
-    "with_user",
-    "without_user",
-)

@@ -307,6 +307,3 @@ def call(response: Any, name: str, given: Sequence[Any], is_wrapped: bool) -> di
         return {"value": response.draft.call(name, given)}
     except ThrownError as error:
         return {"error": {"message": str(error), "code": error.code}}
-
-
-__all__ = ("Draft", "accepted", "call", "media_type", "phrase")

@@ -41,6 +41,3 @@ def keep_binding(ctx: Context, port: int, bind: Callable[[], str | None]) -> OSE
     if (error := attempt()) is not None:
         ctx.spawn(retry(), source=True)
     return error
-
-
-__all__ = ("keep_binding",)

@@ -589,6 +589,3 @@ async def _reconnect(
 async def _disconnect(ctx: Context, broker: Broker, msg: Message) -> None:
     await broker.disconnect()
     ctx.done(msg)
-
-
-__all__ = ("Broker", "Refused", "Take", "act")

@@ -47,6 +47,3 @@ class DeliveryIds:
         if self._last - session["position"] >= SAVE_EVERY:
             session["position"] = self._last
         return derived_id(session["name"], position, message.topic, message.payload)
-
-
-__all__ = ("KEY", "DeliveryIds")

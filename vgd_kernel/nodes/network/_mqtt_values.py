@@ -174,16 +174,3 @@ def add_properties(msg: Message, message: MqttMessage) -> None:
             msg[name] = properties[name]
     if pairs := user_properties(properties.get("userProperties")):
         msg["userProperties"] = pairs
-
-
-__all__ = (
-    "QOS_LABELS",
-    "add_properties",
-    "as_sent",
-    "can_publish",
-    "properties_of",
-    "put_number",
-    "read_payload",
-    "to_payload",
-    "user_properties",
-)

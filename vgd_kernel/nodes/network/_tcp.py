@@ -252,16 +252,3 @@ def bound_everywhere(port: int) -> socket.socket:
         backlog=BACKLOG,
         dualstack_ipv6=dual,
     )
-
-
-__all__ = (
-    "BACKLOG",
-    "KEEP_ALIVE_S",
-    "QUICK_S",
-    "Connection",
-    "Server",
-    "bound_everywhere",
-    "ignore",
-    "open_connection",
-    "pool_of",
-)

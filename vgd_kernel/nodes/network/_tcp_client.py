@@ -121,6 +121,3 @@ class TcpClient:
         if self._pool is None:
             return {}
         return {"_session": {"type": "tcp", "id": connection.id}}
-
-
-__all__ = ("TcpClient",)

@@ -84,15 +84,3 @@ def _items(value: Mapping[str, Any]) -> list[Any] | None:
     if length is None:
         return None
     return [value.get(str(index), 0) for index in range(int(length) if is_number(length) else 0)]
-
-
-__all__ = (
-    "BYTES_LABELS",
-    "TCP_LABELS",
-    "buffer_from",
-    "count_text",
-    "datagram",
-    "port_of",
-    "to_text_bytes",
-    "unescape",
-)

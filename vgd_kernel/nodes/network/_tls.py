@@ -152,6 +152,3 @@ def _tls_config(ctx: Context, id: str) -> Any:
             "form."
         )
     return config
-
-
-__all__ = ("Material", "Tls", "client_tls", "from_pkcs12", "server_tls")

@@ -124,6 +124,3 @@ def join_group(ctx: Context, opened: UdpSocket, group: str, interface: str) -> s
     if interface:
         ctx.status(text=interface)
     return ""
-
-
-__all__ = ("MULTICAST_HOPS", "UdpSocket", "error_name", "join_group", "sockets_of")

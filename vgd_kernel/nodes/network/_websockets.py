@@ -172,6 +172,3 @@ class Sockets:
     async def close(self) -> None:
         """Close all sockets."""
         await asyncio.gather(*(opened.close() for opened in list(self._open.values())))
-
-
-__all__ = ("WEBSOCKET_NODE", "WHOLE_MESSAGE_HINT", "Open", "Sockets")

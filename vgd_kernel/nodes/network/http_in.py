@@ -134,6 +134,3 @@ class HttpIn(Node):
 
 def _responds(entry: Mapping[str, Any]) -> bool:
     return bool(entry["type"] == "http response")
-
-
-__all__ = ("HttpIn",)

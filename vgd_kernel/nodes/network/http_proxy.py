@@ -57,6 +57,3 @@ class HttpProxy(NodeWithCredentials):
         if not separator or not (user or password):
             return self.url
         return f"{scheme}://{quote(user, safe='')}:{quote(password, safe='')}@{rest}"
-
-
-__all__ = ("HttpProxy",)

@@ -459,6 +459,3 @@ def _called(msg: Message, key: str, function: str) -> str:
     if not isinstance(value, str):
         raise ThrownError(f"{key}.{function} is not a function", kind="TypeError")
     return value
-
-
-__all__ = ("HttpRequestNode",)

@@ -208,6 +208,3 @@ def event(kind: str, payload: Any) -> bytes:
     name = "" if kind == TEXT else "event: " + re.sub(r"[\r\n]", " ", kind) + "\n"
     data = to_json_text(None if payload is UNDEFINED else payload)
     return to_utf8(f"{name}data: {data}\n\n")
-
-
-__all__ = ("HttpResponseNode",)

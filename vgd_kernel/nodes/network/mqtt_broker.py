@@ -166,6 +166,3 @@ class MqttBroker(NodeWithCredentials):
         values["username"] = self._credentials["user"]
         values["password"] = self._credentials["password"]
         self._connection = Broker(ctx, values)
-
-
-__all__ = ("MqttBroker",)

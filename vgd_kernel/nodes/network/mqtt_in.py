@@ -298,6 +298,3 @@ class Subscriptions:
     def _unsubscribe(self, item: dict[str, Any], msg: Message) -> None:
         if self._known.pop(item["topic"], None) is not None:
             self._broker.unsubscribe(item["topic"], self._ctx.id)
-
-
-__all__ = ("MqttIn",)

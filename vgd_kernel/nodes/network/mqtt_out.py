@@ -169,6 +169,3 @@ class MqttOut(Node):
         return MqttMessage(
             topic, to_payload(msg.get("payload")), msg["qos"], msg["retain"], properties
         )
-
-
-__all__ = ("MqttOut",)

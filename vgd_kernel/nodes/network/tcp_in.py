@@ -241,6 +241,3 @@ class Pieces:
             return False
         self._send(rest, True)
         return True
-
-
-__all__ = ("TcpIn",)

@@ -166,6 +166,3 @@ class TcpOut(Node):
                     connection.finish()
 
         return receive
-
-
-__all__ = ("TcpOut",)

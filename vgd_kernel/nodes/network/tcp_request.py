@@ -357,6 +357,3 @@ class Requests:
             msg = clone(client.last)
             msg["payload"] = line + choices.tail
             self._ctx.send(msg)
-
-
-__all__ = ("TcpRequest",)

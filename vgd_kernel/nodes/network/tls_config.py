@@ -171,6 +171,3 @@ def _base64(text: str) -> bytes:
     import base64
 
     return base64.b64decode(text)
-
-
-__all__ = ("TlsConfig",)

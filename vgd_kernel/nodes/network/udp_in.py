@@ -122,6 +122,3 @@ class UdpIn(Node):
             send(msg)
 
         return take
-
-
-__all__ = ("UdpIn",)

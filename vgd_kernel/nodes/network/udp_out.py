@@ -168,6 +168,3 @@ def _send(
         ctx.error(f"udp : {error}", msg)
     else:
         ctx.done(msg)
-
-
-__all__ = ("UdpOut",)

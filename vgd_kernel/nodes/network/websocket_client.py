@@ -96,6 +96,3 @@ class WebsocketClient(Node):
     def _headers(self, ctx: Context) -> dict[str, str]:
         pairs = [header.read(ctx, {}) for header in self.headers]
         return {to_text(name): to_text(value) for name, value in pairs if name and value}
-
-
-__all__ = ("WebsocketClient",)

@@ -37,6 +37,3 @@ class WebsocketIn(Node):
             ctx.error("Missing server configuration")
             return
         config.sockets.join(ctx, sends=True)
-
-
-__all__ = ("WebsocketIn",)

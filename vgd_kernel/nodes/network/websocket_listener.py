@@ -62,6 +62,3 @@ class WebsocketListener(Node):
         ctx.on_close(sockets.close)
         if server.detour:
             ctx.log(server.detour, level="warn")
-
-
-__all__ = ("WebsocketListener",)

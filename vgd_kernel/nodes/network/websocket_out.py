@@ -75,6 +75,3 @@ def _payload(msg: Message) -> str | bytes:
     if payload is UNDEFINED:
         return ""
     return to_json_text(payload) if type_name(payload) == "object" else to_text(payload)
-
-
-__all__ = ("WebsocketOut",)

@@ -562,18 +562,3 @@ def _value(cell: str) -> Any:
         return cell
     number = to_number(cell)
     return cell if math.isnan(number) else whole(number)
-
-
-__all__ = (
-    "BAD_TEMPLATE",
-    "Cell",
-    "CsvInput",
-    "CsvOptions",
-    "LegacyNames",
-    "LegacyReader",
-    "Reader",
-    "RfcReader",
-    "join_names",
-    "quoted",
-    "read_names",
-)

@@ -237,6 +237,3 @@ def _cell(row: Any, name: str) -> str:
         raise ThrownError(f"Cannot read properties of null (reading '{name}')", kind="TypeError")
     value = read(row, name)
     return "" if value is UNDEFINED else ensured_text(value)
-
-
-__all__ = ("LegacyWriter", "RfcWriter", "Writer")

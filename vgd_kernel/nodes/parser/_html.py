@@ -172,6 +172,3 @@ def _walk(
 
 def _escaped(value: str) -> str:
     return _SPECIAL.sub(lambda match: _NAMED.get(match[0]) or f"&#x{ord(match[0]):X};", value)
-
-
-__all__ = ("attributes", "inner_html", "inner_xml", "select", "text")

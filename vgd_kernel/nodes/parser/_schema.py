@@ -237,6 +237,3 @@ def _outer(error: Any) -> dict[str, Any] | None:
                 "message": f'must match "{key}" schema',
             }
     return None
-
-
-__all__ = ("Finding", "compile_schema", "findings_text")

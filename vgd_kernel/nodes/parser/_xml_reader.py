@@ -196,6 +196,3 @@ class _Builder:
 
 def _normalized(text: str) -> str:
     return re.sub(r"\s{2,}", " ", text).strip()
-
-
-__all__ = ("read_xml",)

@@ -148,6 +148,3 @@ def _attribute(text: str) -> str:
     ):  # fmt: skip
         text = text.replace(character, escaped)
     return _checked(text)
-
-
-__all__ = ("XmlWriter",)

@@ -259,6 +259,3 @@ def _fold_line(line: str, width: int) -> str:
     else:
         pieces.append(line[start:])
     return "\n".join(pieces)
-
-
-__all__ = ("dump_yaml",)

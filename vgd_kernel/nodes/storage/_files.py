@@ -245,14 +245,3 @@ def _character_sets() -> dict[str, str]:
     text = files(__package__).joinpath("character_sets.json").read_text(encoding="utf-8")
     sets: dict[str, str] = json.loads(text)
     return sets
-
-
-__all__ = (
-    "ENCODING_HINT",
-    "FILENAME_TYPES",
-    "Decoder",
-    "FileError",
-    "compile_filename",
-    "encode",
-    "file_error",
-)

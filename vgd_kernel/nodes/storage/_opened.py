@@ -41,6 +41,3 @@ class Opened(Generic[FileT]):
     async def _close(self) -> None:
         await asyncio.wrap_future(self._thread.submit(lambda: self._file and self._file.close()))
         self._thread.shutdown(wait=False)
-
-
-__all__ = ("Opened",)

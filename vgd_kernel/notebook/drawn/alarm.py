@@ -60,6 +60,3 @@ class Alarm:
                 return
             self._timer = None
         self._call()
-
-
-__all__ = ("Alarm",)

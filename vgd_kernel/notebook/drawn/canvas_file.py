@@ -126,6 +126,3 @@ def recovered(saved: SavedFlow, code: Sequence[Entry]) -> Sheet:
         if edit := redrawn(None, built.get(id), entry, fields=entry or ()):
             edits[id] = edit
     return Sheet(saved.name, [mark_of(entry) for entry in code], edits)
-
-
-__all__ = ("CanvasFile", "canvas_files", "file_stem", "is_shown_in", "recovered")

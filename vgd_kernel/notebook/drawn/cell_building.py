@@ -87,6 +87,3 @@ def stored_names(statement: ast.stmt) -> set[str]:
     """Return the variables that a statement sets."""
     names = (each for each in ast.walk(statement) if isinstance(each, ast.Name))
     return {each.id for each in names if isinstance(each.ctx, ast.Store)}
-
-
-__all__ = ("Builders", "names_of", "stored_names")

@@ -159,6 +159,3 @@ def changed_parameters(
     names |= {name for name in call.arguments if call.keys(name) & {*fields}}
     keys = {key for name in names for key in call.keys(name)}
     return names | {name for name in (*call.arguments, *new) if call.keys(name) & keys}
-
-
-__all__ = ("Imports", "MethodCall", "appended", "argument_edits", "changed_parameters")

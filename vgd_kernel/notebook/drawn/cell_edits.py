@@ -282,6 +282,3 @@ def _wires_of(entries: Iterable[Mapping[str, Any]]) -> list[Wire]:
         for port, targets in enumerate(entry.get("wires") or ())
         for target in targets
     ]
-
-
-__all__ = ("edits_towards",)

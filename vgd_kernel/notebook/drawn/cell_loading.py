@@ -120,6 +120,3 @@ def _last_change(body: Sequence[ast.stmt], variable: str, registry: Registry) ->
         if builders.follow(statement) or is_made:
             last = number
     return last
-
-
-__all__ = ("loading",)

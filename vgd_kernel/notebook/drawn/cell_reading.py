@@ -359,6 +359,3 @@ def _is_wiring(node: ast.expr) -> bool:
     return isinstance(node, ast.BinOp) and not any(
         isinstance(each, ast.Call | ast.BinOp) for each in (node.left, node.right)
     )
-
-
-__all__ = ("Computed", "NewFlow", "Reading", "UnreadableError", "read_cell")

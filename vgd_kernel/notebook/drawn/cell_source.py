@@ -134,6 +134,3 @@ def _changed_functions(
         above, written, below = old.partition(text.source[start:end])
         if written and new != old and new.startswith(above) and new.endswith(below):
             yield Edit(start, end, new[len(above) : len(new) - len(below)])
-
-
-__all__ = ("rewritten_cell",)

@@ -118,6 +118,3 @@ def keywords(fields: Mapping[str, Any]) -> list[str] | None:
     if not all(is_keyword_argument(name, "self", "node") for name in fields):
         return None
     return [f"{name}={literal(value)}" for name, value in fields.items()]
-
-
-__all__ = ("CellText", "Edit", "keywords")

@@ -106,6 +106,3 @@ def _helper(name: str) -> Any:
             if isinstance(value, Symbol):
                 return value
     raise ComputedError
-
-
-__all__ = ("ComputedError", "Values")

@@ -154,6 +154,3 @@ def _mapping(value: Any) -> Mapping[str, Any]:
 
 def _text(source: Any) -> str:
     return "".join(source) if isinstance(source, list) else str(source or "")
-
-
-__all__ = ("Contents", "SavedFlow")

@@ -106,6 +106,3 @@ def _prune(folder: Path) -> None:
             is_old = file.stat().st_mtime < time.time() - _OBSOLETE_S
             if is_old and b'"delivery": "metadata"' in file.read_bytes():
                 file.unlink()
-
-
-__all__ = ("Delivery", "Draft", "read_drafts", "write_draft")

@@ -435,6 +435,3 @@ class Drawn:
 def _short(value: Any) -> str:
     text = "nothing" if value is MISSING else repr(value)
     return text if len(text) <= _LONGEST else f"{text[: _LONGEST - 1]}…"
-
-
-__all__ = ("Drawn",)

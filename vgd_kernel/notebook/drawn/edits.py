@@ -215,19 +215,3 @@ def _only_lost_wires(edit: Edit, deleted: Collection[str]) -> bool:
     before, after = edit.code.get("wires") or [], edit.canvas.get("wires") or []
     left = [[id for id in port if id not in deleted] for port in before]
     return same(left, after)
-
-
-__all__ = (
-    "Edit",
-    "Edits",
-    "built",
-    "count",
-    "discreet",
-    "merged",
-    "moved",
-    "rebased",
-    "recalled",
-    "redrawn",
-    "stands_in",
-    "without",
-)

@@ -168,6 +168,3 @@ def _variables(flow: Flow) -> list[str]:
     """Return the variables of the notebook that hold a flow."""
     names = getattr(notebook_shell(), "user_ns", {})
     return [name for name, value in names.items() if value is flow and name[:1] != "_"]
-
-
-__all__ = ("FlowEdits", "edit_questions")

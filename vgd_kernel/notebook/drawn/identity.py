@@ -160,6 +160,3 @@ def _replaced(value: Any, ids: Mapping[str, str]) -> Any:
     if isinstance(value, list):
         return [_replaced(item, ids) for item in value]
     return ids.get(value, value) if isinstance(value, str) else value
-
-
-__all__ = ("Mark", "follow", "mark_of", "renamed", "state_of")

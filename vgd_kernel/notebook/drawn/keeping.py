@@ -444,6 +444,3 @@ def _watch_cells() -> None:
         return
     shell.events.register("post_run_cell", _settle_all)
     atexit.register(_flush_all)
-
-
-__all__ = ("Keeping",)

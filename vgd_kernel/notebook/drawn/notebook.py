@@ -293,17 +293,3 @@ def _parent_command() -> tuple[list[str], Path]:
         if parent := psutil.Process().parent():
             return parent.cmdline(), Path(parent.cwd())
     return [], Path()
-
-
-__all__ = (
-    "Cell",
-    "Notebook",
-    "injected_values",
-    "kernel_id",
-    "launched_notebooks",
-    "notebook_elsewhere",
-    "notebook_shell",
-    "possible_notebooks",
-    "running_cell",
-    "this_notebook",
-)

@@ -346,14 +346,3 @@ def _likeness(sheet: Sheet, flow: Claimant) -> float:
     """Return the share of nodes that a sheet and a flow have in common."""
     most = max(len(sheet.marks), len(flow.marks))
     return len(follow(sheet.marks, flow.marks)) / most if most else 1.0
-
-
-__all__ = (
-    "SAVED_OUTPUT",
-    "Claimant",
-    "Ownership",
-    "has_moved",
-    "in_any_of",
-    "in_notebook",
-    "own_record",
-)

@@ -37,6 +37,3 @@ def records_in_transit(origin: Mapping[str, Any], flow: str | None = None) -> li
         and flow in (None, record.sheet.flow)
         and received.get(key) != record.revision
     ]
-
-
-__all__ = ("COMM_ID", "records_in_transit", "send_record")

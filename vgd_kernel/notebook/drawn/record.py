@@ -135,6 +135,3 @@ def digest(text: str) -> str:
 
 def _entry(side: Any) -> Entry | None:
     return None if side is None else canonical_entry(dict(side))
-
-
-__all__ = ("FLOW_MIME", "FORMAT", "Anchor", "Record", "Sheet", "digest")

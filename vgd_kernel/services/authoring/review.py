@@ -160,6 +160,3 @@ def _imports(source: bytes) -> set[str]:
                 f"{node.module}.{each.name}" if is_root else node.module for each in node.names
             }
     return modules
-
-
-__all__ = ("KEYWORD", "Finding", "review_files", "review_metadata", "review_type")

@@ -101,6 +101,3 @@ def write_package(folder: Path, texts: dict[str, str]) -> None:
         raise FlowError(
             f"Cannot write to {folder}: {error.strerror}. Choose a writable folder."
         ) from None
-
-
-__all__ = ("package_files", "write_package")

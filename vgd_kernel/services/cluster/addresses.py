@@ -7,8 +7,9 @@ import socket
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.security.reasons import JOIN
-from vgd_kernel.system.http import LOOPBACK, is_loopback
+from vgd_kernel.system.http import LOOPBACK
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
@@ -64,6 +65,3 @@ def route_to(scheduler: str) -> str:
             return str(probe.getsockname()[0])
     except OSError:
         return ""
-
-
-__all__ = ("choose_identity", "host_of", "local_address", "overlap", "route_to")

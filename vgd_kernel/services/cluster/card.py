@@ -152,17 +152,3 @@ class WorkerCard:
 def describe_labels(labels: Mapping[str, str]) -> str:
     """Return labels as ``key=value`` texts, for messages."""
     return ", ".join(f"{key}={value}" for key, value in sorted(labels.items()))
-
-
-__all__ = (
-    "CAPABILITIES",
-    "DIALS_OUT",
-    "ENVIRONMENTS",
-    "FOLDERS",
-    "HTTP_TUNNEL",
-    "PROTOCOL",
-    "RESTART",
-    "WORKER_LOG",
-    "WorkerCard",
-    "describe_labels",
-)

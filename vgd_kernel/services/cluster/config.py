@@ -72,6 +72,3 @@ class ClusterSettings(BaseModel):
     """Workers in the built-in cluster exit after this long without contact with a server."""
     look_every_s: Seconds = Field(default=0.5, gt=0)
     """How often the Dask scheduler is polled for its workers."""
-
-
-__all__ = ("BUSY_LIMIT_S", "PORTS_PER_WORKER", "ClusterSettings")

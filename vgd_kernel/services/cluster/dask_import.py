@@ -40,6 +40,3 @@ def import_distributed(level: int = logging.ERROR) -> ModuleType:
         dask.config.update_defaults(QUIET)
     logging.getLogger("distributed").setLevel(level)
     return distributed  # type: ignore[no-any-return]  # distributed has no types
-
-
-__all__ = ("import_distributed",)

@@ -150,14 +150,3 @@ def unreserved(identity: Mapping[str, Any]) -> list[str]:
     """Return the addresses of the workers that take work which asks for no labels."""
     workers = identity.get("workers", {}).items()
     return [address for address, each in workers if not (each.get(CARD_KEY) or {}).get("reserved")]
-
-
-__all__ = (
-    "DaskDirectory",
-    "Directory",
-    "OnCards",
-    "Sightings",
-    "dashboard_of",
-    "read_cards",
-    "unreserved",
-)

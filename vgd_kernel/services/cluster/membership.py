@@ -159,6 +159,3 @@ class Membership:
             logger.info("Joined the scheduler %s", self.scheduler)
             await self._worker.finished()
         logger.info("Left the scheduler %s; flows keep running", self.scheduler)
-
-
-__all__ = ("CARD_KEY", "JOIN_LIMIT_S", "RETRY_S", "Membership")

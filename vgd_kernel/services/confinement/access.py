@@ -260,6 +260,3 @@ def _for_guests(policy: Policy, entries: Sequence[Entry]) -> tuple[str, ...]:
     """Return the allowed types of a flow without the built-in ones that open the owner's files."""
     classes = (c for c in _classes(entries) if not builtin_type(c) or kinds_of(c) == ("network",))
     return tuple(allowed_as(cls) for cls in classes if allows_class(policy, cls))
-
-
-__all__ = ("Access", "GrantError", "Subject")

@@ -143,6 +143,3 @@ def variables_of(policy: Policy, place: Place, homes: Sequence[str]) -> dict[str
     texts = {k: ",".join(v) if isinstance(v, tuple) else str(v) for k, v in values.items()}
     variables = {f"VGD_SANDBOX_{name.upper()}": text or _NOTHING for name, text in texts.items()}
     return {"VGD_CONFINE": place, **variables}
-
-
-__all__ = ("PLACES", "Place", "SandboxSettings", "check_path_rule", "variables_of")

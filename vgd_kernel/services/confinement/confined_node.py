@@ -309,6 +309,3 @@ class ConfinedNode(Supervisor, Pipeline):
 
 def _one_of(choices: Any, value: Any, default: str) -> Any:
     return value if value in get_args(choices) else default
-
-
-__all__ = ("ConfinedNode",)

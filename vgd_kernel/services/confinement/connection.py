@@ -114,6 +114,3 @@ class Inlet:
             self._on_frame(kind, job, bytes(unread[begin:start]) if size else b"")
         del unread[:start]
         return None
-
-
-__all__ = ("Inlet", "Outlet")

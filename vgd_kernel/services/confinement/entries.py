@@ -44,6 +44,3 @@ def asked_by(entries: Iterable[Mapping[str, Any]], platform: Policy = TRUSTED) -
             if sandbox.scope == "flow":
                 policy = policy.stricter(sandbox.policy(platform))
     return policy
-
-
-__all__ = ("asked_by", "confined")

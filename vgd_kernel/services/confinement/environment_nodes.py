@@ -66,6 +66,3 @@ class TrustedEnvironmentNode(ConfinedEnvironmentNode):
     def _cause_of_death(self, code: int | None) -> SandboxError:
         how = "was lost" if code is None else describe_exit(code, explain_signal=True)
         return SandboxError(f"The node's process {how}. A new one takes over.", "crash")
-
-
-__all__ = ("ConfinedEnvironmentNode", "TrustedEnvironmentNode")

@@ -86,6 +86,3 @@ class FileRequests:
 def _status(status: os.stat_result) -> list[Any]:
     times = {name: getattr(status, name) for name in dir(status) if "time" in name}
     return [list(status), times]
-
-
-__all__ = ("FileRequests",)

@@ -104,19 +104,3 @@ def _parts(body: bytes) -> list[bytes]:
         parts.append(body[start : start + size])
         start += size
     return parts
-
-
-__all__ = (
-    "ANSWER",
-    "DONE",
-    "EFFECT",
-    "HEAD",
-    "IN_PARTS",
-    "JOB",
-    "MESSAGE",
-    "OUT_OF_MEMORY",
-    "QUESTION",
-    "READY",
-    "SEND",
-    "Codec",
-)

@@ -88,6 +88,3 @@ class SandboxTable:
                 row = subject, choice.model_dump_json()
                 connection.execute("INSERT INTO sandbox (subject, body) VALUES (?, ?)", row)
         return True
-
-
-__all__ = ("Grants", "SandboxChoice", "SandboxTable")

@@ -136,6 +136,3 @@ def _allow(rules: int, path: str, rights: int) -> None:
             system_call(_ADD_RULE, rules, 1, struct.pack("=Qi", rights, descriptor), 0)
     finally:
         os.close(descriptor)
-
-
-__all__ = ("c_library", "restrict", "ruleset", "set_option", "system_call")

@@ -43,6 +43,3 @@ def refusal(layers: Layers, policy: Policy) -> SandboxError | None:
         "required, so the code was not started. Run it on another machine, or lower least_level.",
         "refused",
     )
-
-
-__all__ = ("WITHOUT_FORK", "Layers", "level_of", "refusal")

@@ -39,6 +39,3 @@ class Lookout:
                 return False
         self._pause = 0
         return True
-
-
-__all__ = ("Lookout",)

@@ -102,6 +102,3 @@ def _is_overfull(scratch: str, most_bytes: int) -> bool:
         except OSError:  # what cannot be measured may hold anything
             return True
     return False
-
-
-__all__ = ("Meter", "beyond", "beyond_memory")

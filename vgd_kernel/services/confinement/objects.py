@@ -156,6 +156,3 @@ class InnerCodec(OuterCodec):
     """The worker's side."""
 
     packer, unpacker = _Pickler, _Unpickler
-
-
-__all__ = ("ColumnCodec", "InnerCodec", "OuterCodec", "PackedObject")

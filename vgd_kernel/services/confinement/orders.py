@@ -14,5 +14,3 @@ FORK, REAP = range(2)
 REPLY = struct.Struct("<qq")
 """To ``FORK`` the process id and the name of its scratch folder, or 0 and an ``errno``; to ``REAP``
 the exit code. The first one says that the zygote is ready."""
-
-__all__ = ("FORK", "ORDER", "REAP", "REPLY")

@@ -38,6 +38,3 @@ def _name(function: Callable[..., Any]) -> str:
             f"{function.__qualname__} has no importable name, so a worker cannot load it"
         )
     return f"{function.__module__}:{function.__qualname__}"
-
-
-__all__ = ("Place",)

@@ -94,6 +94,3 @@ def connect(policy: Policy, host: str, port: int) -> Awaitable[socket.socket]:
     """
     check_host(replace(policy, confined=True), host, port)
     return asyncio.to_thread(socket.create_connection, (host, port), CONNECT_S)
-
-
-__all__ = ("Answers", "connect")

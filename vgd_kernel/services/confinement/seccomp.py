@@ -171,6 +171,3 @@ def restrict(*, executes: bool = False, connects: bool = False, serves: bool = F
     set_filter, all_threads = 1, 1
     if system_call(seccomp, set_filter, all_threads, header):
         raise OSError(errno.EBUSY, "a thread could not be filtered")
-
-
-__all__ = ("common_steps", "prepare", "restrict")

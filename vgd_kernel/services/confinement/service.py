@@ -101,6 +101,3 @@ class ForkedSandboxes:
 
 def _absolute(paths: Sequence[Any]) -> tuple[str, ...]:
     return tuple(str(Path(path).absolute()) for path in paths)
-
-
-__all__ = ("ForkedSandboxes",)

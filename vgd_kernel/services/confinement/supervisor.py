@@ -308,6 +308,3 @@ class Supervisor:
     def _borrow(self, number: int, request: HttpRequest) -> HttpResponse:
         # nobody waits for the answer to a request that is forgotten
         return self._responses.get(number) or HttpResponse(request, lambda *_: True)
-
-
-__all__ = ("Promise", "Supervisor", "error_of")

@@ -57,5 +57,3 @@ CHECKED: Numbers = {
     "socketpair": (53, 199), "sendto": (44, 206), "sendmsg": (46, 211),
 }  # fmt: skip
 """Those that `seccomp` has a rule of their own for."""
-
-__all__ = ("ALLOWED", "CHECKED", "FATAL", "Numbers")

@@ -46,6 +46,3 @@ class Turns:
     def _limit(self) -> None:
         if self._waiting and self._timer is None:
             self._timer = asyncio.get_running_loop().call_later(LONGEST_S, self.end, self._holder)
-
-
-__all__ = ("Turns",)

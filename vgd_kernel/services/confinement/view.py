@@ -81,6 +81,3 @@ def _libraries() -> tuple[str, ...]:
     return tuple(
         str(path) for path in paths if path.exists() and paths.keys().isdisjoint(path.parents)
     )
-
-
-__all__ = ("LOADERS", "View", "import_path")

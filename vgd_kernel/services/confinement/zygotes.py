@@ -223,6 +223,3 @@ def close_zygotes() -> None:
     """End all zygotes of this process."""
     for zygote in tuple(_zygotes.values()):
         zygote.close()
-
-
-__all__ = ("Fork", "Zygote", "close_zygotes", "zygote_of")

@@ -118,6 +118,3 @@ def _stores(given: Any) -> Any:
         return json.loads(given)
     pairs = (part.partition("=") for part in given.split(","))
     return {name.strip(): module.strip() for name, _, module in pairs}
-
-
-__all__ = ("ContextSettings", "ContextStoreSettings")

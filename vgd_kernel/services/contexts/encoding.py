@@ -168,6 +168,3 @@ def without_halves(value: Any) -> Any:
     if isinstance(value, list):
         return [without_halves(item) for item in value]
     return value
-
-
-__all__ = ("Decode", "Encode", "decode", "encode", "extend", "restore", "without_halves")

@@ -493,15 +493,3 @@ def _measure(value: Any, most: int, encode: Callable[[Any], bytes]) -> int:
 def _items(value: Any) -> Iterator[tuple[Any, ...]]:
     """Yield the items of a container, each with its parts."""
     return iter(value.items()) if isinstance(value, dict) else ((part,) for part in value)
-
-
-__all__ = (
-    "Batch",
-    "FileKeeper",
-    "StateKeeper",
-    "Write",
-    "exceeds",
-    "read_kept",
-    "rough_size",
-    "state_file",
-)

@@ -223,6 +223,3 @@ def read_text(text: str) -> dict[str, Any]:
     if not isinstance(values, dict):
         raise ValueError(f"it contains a {type(values).__name__}")
     return values
-
-
-__all__ = ("LocalFiles", "read_text", "write_text")

@@ -74,6 +74,3 @@ def _backend(name: str, store: ContextStoreSettings, folder: Path) -> Backend | 
         case "sqlite":
             path = place.with_name(f"{place.name}.sqlite")
             return SqliteStore(name, path, flush_interval_s=store.flush_interval_s)
-
-
-__all__ = ("ContextStores",)

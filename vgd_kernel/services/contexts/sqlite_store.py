@@ -80,6 +80,3 @@ class SqliteStore:
         """Write what changed and close the file."""
         await self._writer.close()
         self._file.close()
-
-
-__all__ = ("SqliteStore",)

@@ -71,6 +71,3 @@ def _bytes(text: str) -> bytes:
 
 def _text(data: bytes) -> str:
     return data.decode("utf-8", "surrogatepass")
-
-
-__all__ = ("Key", "ValueFile")

@@ -140,6 +140,3 @@ def told(error: Exception) -> str:
     if isinstance(error, PlatformError):
         return str(error)
     return f"{error}. Free some disk space, or correct the permissions."
-
-
-__all__ = ("LONGEST_TURN_S", "RETRY_S", "Write", "WriteBehind", "told")

@@ -37,6 +37,3 @@ class FlowSettings(BaseModel):
         return FlowLimits(
             self.node_message_buffer_max_length, str(folder) if folder else "", self.code_files
         )
-
-
-__all__ = ("FlowSettings",)

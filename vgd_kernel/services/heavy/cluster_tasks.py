@@ -390,6 +390,3 @@ async def _look_for_worker(
         f"{wanted or 'a thread for it'}. It continues when one joins: vgd worker"
         + "".join(f" --resources {part}" for part in wanted.split())
     )
-
-
-__all__ = ("APART_BYTES", "CONNECT_LIMIT_S", "ClusterTasks", "NoClusterError")

@@ -69,6 +69,3 @@ def leave(client: Any) -> None:
 def _forget(gateway: Any) -> None:
     """Keep a closed gateway from closing again when it is collected, which raises."""
     gateway._asynchronous = True
-
-
-__all__ = ("MARK", "connect", "leave")

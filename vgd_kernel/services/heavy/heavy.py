@@ -130,6 +130,3 @@ def _in_order(
             own.set()
 
     return receive
-
-
-__all__ = ("Heavy",)

@@ -24,6 +24,3 @@ class TokenFile(GatewayAuth):  # type: ignore[misc]  # dask_gateway has no types
         """Return the headers of a request, and no context."""
         token = self._file.read_text(encoding="ascii").strip()
         return {"Authorization": f"jupyterhub {token}"}, None
-
-
-__all__ = ("TokenFile",)

@@ -135,6 +135,3 @@ class Packed:
 
 class NoArrowError(Exception):
     """A value that was packed for a reader with pyarrow came to one without."""
-
-
-__all__ = ("NoArrowError", "Packed", "Parts", "pack", "pack_message", "unpack")

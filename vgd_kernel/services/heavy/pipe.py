@@ -40,6 +40,3 @@ def _exactly(stream: IO[bytes], size: int) -> bytearray:
             raise EOFError
         filled += read
     return data
-
-
-__all__ = ("read", "write")

@@ -153,6 +153,3 @@ def make_sleep_interruptible() -> None:
         sleep(seconds)
 
     time.sleep = sleep_in_slices  # type: ignore[assignment]  # the same for callers
-
-
-__all__ = ("Pool", "make_sleep_interruptible")

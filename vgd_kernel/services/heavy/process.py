@@ -80,6 +80,3 @@ class WorkProcess:
         self._answers.close()
         with contextlib.suppress(BROKEN_PIPE):  # a request was on its way
             self._requests.close()
-
-
-__all__ = ("COMMAND", "WorkProcess")

@@ -55,6 +55,3 @@ def _compute(lazy: list[Any]) -> list[Any]:
         return list(dask.compute(*lazy, scheduler="threads"))
     with worker_client() as client:
         return list(client.gather(client.compute(lazy)))
-
-
-__all__ = ("perform_task",)

@@ -67,6 +67,3 @@ def put_back(result: Any, left: dict[str, Any]) -> Any:
     if isinstance(result, (list, tuple)):
         return [put_back(item, left) for item in result]
     return result
-
-
-__all__ = ("MOST_WORKS", "Work", "leave_behind", "load_work", "perform", "put_back")

@@ -113,6 +113,3 @@ class OwnPlaces:
         place = kind(f"vgd-{ctx.node_type}", make, folder_of(ctx.service))
         ctx.on_close(place.close)
         return place
-
-
-__all__ = ("OwnPlaces",)

@@ -53,6 +53,3 @@ def with_rows(sample: Any, rows: Any) -> Any:
         return sample
     missing = rows[~rows.index.isin(sample.index)]
     return pandas.concat([sample, missing.reindex(columns=sample.columns)])
-
-
-__all__ = ("MAX_ROWS", "quoted_rows", "with_rows")

@@ -195,6 +195,3 @@ def _reach(starts: Iterable[str], steps: Mapping[str, list[str]]) -> list[str]:
         order += [other for other in dict.fromkeys(steps[id]) if other not in seen]
         seen.update(steps[id])
     return order
-
-
-__all__ = ("Graph", "storable")

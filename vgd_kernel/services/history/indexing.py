@@ -340,6 +340,3 @@ def _failed_samples(record: NodeRecord) -> list[Sample]:
 def _text(text: str, limit: int = _MAX_TEXT) -> str:
     text = redact(text)
     return text if len(text) <= limit else text[:limit] + "…"
-
-
-__all__ = ("FORMAT", "Indexer", "RunState")

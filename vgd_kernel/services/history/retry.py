@@ -387,6 +387,3 @@ class Retry:
             if run.plan_of(replay.node) is not None:  # else the run fails for the left-out node
                 run.send(replay.node, msg)
         return [id for id in plan.starts if all(replay.node != id for replay in plan.replays)]
-
-
-__all__ = ("Retry", "RetryError", "RetryPlan")

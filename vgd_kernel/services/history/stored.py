@@ -238,14 +238,3 @@ def _retained(facts: Mapping[str, Any], msg: Message) -> RetainedMessage:
     if omitted and facts["rows"] and hasattr(payload, "__len__") and len(payload) < facts["rows"]:  # type: ignore[arg-type]
         omitted = f"This is a sample of {len(payload):,} of {facts['rows']:,} rows."  # type: ignore[arg-type]
     return RetainedMessage(_visible(msg), facts["number"] or 1, facts["time"], omitted)
-
-
-__all__ = (
-    "INDEX",
-    "REACHED",
-    "VALUE_SUFFIX",
-    "StoredRun",
-    "is_whole",
-    "value_names",
-    "why_not_whole",
-)

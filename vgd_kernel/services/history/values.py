@@ -148,6 +148,3 @@ def digest_of(payload: Any) -> str:
     except _UNSTORABLE:
         return ""
     return hashlib.sha256(text.encode()).hexdigest()[:16]
-
-
-__all__ = ("MAX_UNPACKED_BYTES", "HistoryError", "digest_of", "encode", "pack", "unpack")

@@ -275,6 +275,3 @@ def _has_succeeded(folder: Path) -> bool:
     except HistoryError:
         return False
     return bool(index["state"] == "succeeded" and index.get("is_final"))
-
-
-__all__ = ("BUDGET", "MAX_FLOWS", "HistoryWriter")

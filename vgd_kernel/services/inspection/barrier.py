@@ -39,6 +39,3 @@ async def try_node(run: Run, node: str, act: Callable[[], None]) -> None:
         await run.idle(LONGEST_S)
     finally:
         run.hooks.remove(name)
-
-
-__all__ = ("LABEL", "LONGEST_S", "try_node")

@@ -7,9 +7,10 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.breakpoints import Held, Language, Place, compile_condition
+from vgd_kernel.engine.breakpoints import Held, Place, compile_condition
 from vgd_kernel.engine.kept import KeptValues
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
+from vgd_kernel.model.expressions import Language
 from vgd_kernel.model.message import clone
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.serialise import from_jsonable
@@ -195,6 +196,3 @@ class Breakpoints:
             "msg": preview(held.msg),
             "ref": kept[1],
         }
-
-
-__all__ = ("MOST_SHOWN", "Breakpoints", "Wanted")

@@ -72,6 +72,3 @@ def choice_questions(
         return [str(choice) for choice in islice(offered, MOST_CHOICES)]
 
     return {"editor.choices": choices}
-
-
-__all__ = ("choice_questions",)

@@ -59,6 +59,3 @@ def context_questions(run: Callable[[], Run], values: KeptValues) -> Mapping[str
         "context.set": write,
         "context.delete": delete,
     }
-
-
-__all__ = ("MOST_KEYS", "context_questions")

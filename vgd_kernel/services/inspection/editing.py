@@ -68,6 +68,3 @@ def editor_questions(registry: Registry, secrets: KeepsSecrets) -> Mapping[str, 
         "editor.secrets.copy": copy_secrets,
         "editor.secrets.set": keep_secrets,
     }
-
-
-__all__ = ("KeepsSecrets", "editor_questions", "export_questions")

@@ -180,6 +180,3 @@ def _named(file: Path, base: Path | None, *roots: Path) -> str:
             return file.as_posix()
     name = relative_path(file, base)
     return f"./{name}" if name.startswith(("~", " ", '"')) else name
-
-
-__all__ = ("MAX_LISTED", "MAX_UPLOAD_BYTES", "FlowFiles")

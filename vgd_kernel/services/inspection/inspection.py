@@ -128,6 +128,3 @@ class Inspection:
 def read_only_questions() -> frozenset[str]:
     """Return the names of the questions about a run that change nothing."""
     return Inspection().questions.read_only()
-
-
-__all__ = ("Inspection", "read_only_questions")

@@ -68,6 +68,3 @@ def _last_time(port: PortData) -> float:
 def _sequence(msg: Message) -> Any:
     parts = msg.get("parts")
     return parts.get("id") if isinstance(parts, dict) else None
-
-
-__all__ = ("last_batches",)

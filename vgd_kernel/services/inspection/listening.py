@@ -57,6 +57,3 @@ def _raise_known_cause(faults: Sequence[Fault], node: str, *, has_port: bool) ->
             raise FlowError(str(fault))
     if failed and not has_port and len(failed) == len(faults):
         raise FlowError(f"The flow serves no pages. {summarize(failed)}")
-
-
-__all__ = ("listening_questions",)

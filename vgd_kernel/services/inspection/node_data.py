@@ -29,9 +29,9 @@ from vgd_kernel.model.deferred import Deferred, computed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.expand import Container
 from vgd_kernel.model.message import READ_FROM, Message
-from vgd_kernel.model.preview import MARK, picture_type, preview
+from vgd_kernel.model.preview import picture_type, preview
 from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.serialise import MARK, to_jsonable
 from vgd_kernel.services.inspection import values
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 from vgd_kernel.services.inspection.table_view import DeferredView, TableView, is_table
@@ -319,14 +319,3 @@ def _is_image(value: Any) -> bool:
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bool(picture_type(bytes(value[:16])))
     return values.is_figure(value) or hasattr(value, "_repr_png_")
-
-
-__all__ = (
-    "DataQuestions",
-    "DataSource",
-    "NodeData",
-    "NodeError",
-    "PortData",
-    "RetainedMessage",
-    "with_subflow_outputs",
-)

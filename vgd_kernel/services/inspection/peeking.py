@@ -74,6 +74,3 @@ def _computed(outputs: list[list[Message]]) -> list[list[Message]]:
         if isinstance(payload, Deferred):
             check_value_size(8 * math.prod(payload.measure()))
     return [[*map(computed, port)] for port in outputs]
-
-
-__all__ = ("peek_questions",)

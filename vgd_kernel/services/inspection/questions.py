@@ -97,6 +97,3 @@ def describe(error: Exception) -> dict[str, Any]:
     if isinstance(error, (FlowInvalidError, NodeConfigError)):
         told["problems"] = [problem.to_json() for problem in error.problems]
     return told
-
-
-__all__ = ("Ask", "Questions", "ReadOnly", "describe")

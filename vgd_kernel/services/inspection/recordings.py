@@ -183,6 +183,3 @@ class Recordings:
         reached = dict.fromkeys(each.node for each in recording)
         wanted = outputs or [node for node in reached if node not in senders]
         return recording.to_test_case(wanted, name=name)
-
-
-__all__ = ("LIMIT", "Recordings")

@@ -482,6 +482,3 @@ class _Displays:
     def __call__(self, event: Event) -> None:
         if event.__class__ is Displayed and (log := self._nodes.get(event.node)) is not None:
             log.display = event
-
-
-__all__ = ("BACKGROUND_BYTES", "MAX_BYTES", "MAX_MESSAGES", "Policy", "Retention")

@@ -97,6 +97,3 @@ def trace_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         return [span.to_json() for span in run().tracer.spans(trace)[:MOST_SPANS]]
 
     return {"trace.follow": follow, "trace.find": ReadOnly(find), "trace.spans": ReadOnly(spans)}
-
-
-__all__ = ("offer_questions", "people_questions", "run_questions", "trace_questions")

@@ -188,6 +188,3 @@ def _is_small(value: Any) -> bool:
 
 def _has_destructor(value: Any) -> bool:
     return hasattr(type(value), "__del__")
-
-
-__all__ = ("SAMPLE_BYTES", "SAMPLE_ITEMS", "Snapshot")

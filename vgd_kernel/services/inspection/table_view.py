@@ -429,6 +429,3 @@ def _to_frame(table: Any) -> pd.DataFrame:
         return table
     arrow = table.to_arrow() if hasattr(table, "to_arrow") else table
     return cast("pd.DataFrame", arrow.to_pandas(types_mapper=pd.ArrowDtype))
-
-
-__all__ = ("MAX_CELLS", "DeferredView", "TableView", "is_table")

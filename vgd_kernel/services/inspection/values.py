@@ -11,9 +11,9 @@ from typing import Any
 
 from vgd_kernel.engine.kept import KeptValues, Path
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.preview import MARK, picture_type, preview, table_rows
+from vgd_kernel.model.preview import picture_type, preview, table_rows
 from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.serialise import MARK, to_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 LONGEST_TEXT = 200_000
@@ -141,14 +141,3 @@ def bundle(value: Any) -> dict[str, Any]:
         "This value is not an image. Use a Plotly figure, or PNG, JPEG, GIF, WebP or SVG up to "
         f"{LARGEST_BYTES // 2**20} MB."
     )
-
-
-__all__ = (
-    "LARGEST_BYTES",
-    "LONGEST_TEXT",
-    "bundle",
-    "is_figure",
-    "page",
-    "value_questions",
-    "whole_text",
-)

@@ -19,6 +19,3 @@ def lacking() -> str:
         "Limit memory with `ulimit -d`, systemd's MemoryMax or the container instead, or write "
         "functions in Python."
     )
-
-
-__all__ = ("lacking",)

@@ -284,6 +284,3 @@ class DirectV8:
     def __repr__(self) -> Any:
         """Name it for a log."""
         return f"<DirectV8 {self._isolate:#x}>"
-
-
-__all__ = ("DirectV8",)

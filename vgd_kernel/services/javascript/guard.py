@@ -74,6 +74,3 @@ class Guard:
             self._asleep = now_s - self._begun_s > _QUIET_S
             self._wake.wait(None if self._asleep and not self._active else _LOOK_S)
             self._wake.clear()
-
-
-__all__ = ("Cancellable", "Guard")

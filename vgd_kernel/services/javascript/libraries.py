@@ -68,6 +68,3 @@ def load_library(isolate: JavaScript, name: str) -> Callable[[bytes], bytes]:
         isolate.evaluate(_bundle(name))
     call = b'["%s",%%s]' % name.encode()
     return lambda arguments: isolate.enter(call % arguments, timeout_s=CALL_S)
-
-
-__all__ = ("HOST_ERRORS", "load_library", "part")

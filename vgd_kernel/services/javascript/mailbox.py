@@ -51,6 +51,3 @@ class Mailbox:
         self._chunk[: len(part)] = part
         if start + len(part) == len(self._text):
             self._text.clear()
-
-
-__all__ = ("CHUNK_UNITS", "Mailbox")

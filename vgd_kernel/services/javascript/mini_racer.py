@@ -280,6 +280,3 @@ class MiniRacerFactory:
 def _libraries() -> JavaScript:
     """Return the isolate of the libraries, which lasts as long as the process."""
     return MiniRacerFactory().isolate("libraries")
-
-
-__all__ = ("MEMORY_LIMIT_BYTES", "MiniRacerFactory", "MiniRacerIsolate")

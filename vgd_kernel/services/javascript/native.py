@@ -201,6 +201,3 @@ def native() -> Native | None:
         return Native(library._name)
     except AttributeError:
         return None
-
-
-__all__ = ("HeapStatistics", "MemoryWatch", "Native", "TextView", "native")

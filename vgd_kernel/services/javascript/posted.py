@@ -303,6 +303,3 @@ class PostedV8:
                 self._free()
             finally:
                 self._busy.release()
-
-
-__all__ = ("PostedV8",)

@@ -36,6 +36,3 @@ def _check(functions: Native, guard: Guard) -> None:
                 raise ValueError(f"the result for {text!r} was {result!r}")
     finally:
         isolate.close()
-
-
-__all__ = ("verified",)

@@ -87,6 +87,3 @@ class V8(Protocol):
 
     def close(self) -> None:
         """End what runs and free the isolate."""
-
-
-__all__ = ("BOOT", "FLAGS", "V8", "EndedError", "missing")

@@ -7,7 +7,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from vgd_kernel.system.http import is_loopback
+from vgd_kernel.model.hosts import is_loopback
 
 USUAL_PORT = 8791
 """Where a member listens unless it is told otherwise; gossip takes the port after it."""
@@ -92,13 +92,3 @@ def own_address(settings: MeshSettings) -> str:
             if is_up and entry.family == socket.AF_INET and not is_loopback(entry.address):
                 return str(entry.address)
     return "127.0.0.1"
-
-
-__all__ = (
-    "USUAL_PORT",
-    "MeshSettings",
-    "Pace",
-    "join_address",
-    "own_address",
-    "split_address",
-)

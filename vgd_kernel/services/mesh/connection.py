@@ -172,6 +172,3 @@ async def answer_requests(stream: Stream, answer: Callable[[str, Any], Awaitable
             tasks.spawn(reply(*frame)).add_done_callback(lambda _: room.release())
     finally:
         await tasks.close()
-
-
-__all__ = ("MOST_BYTES", "Caller", "Frame", "Stream", "answer_requests", "splice")

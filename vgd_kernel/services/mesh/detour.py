@@ -51,6 +51,3 @@ class RelayDetour:
     def close(self) -> None:
         """Close the port and what leads through it."""
         self._serving.cancel()
-
-
-__all__ = ("RelayDetour",)

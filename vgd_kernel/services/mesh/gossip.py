@@ -68,6 +68,3 @@ class Gossip(Protocol):
 
     async def close(self, *, leave: bool = True) -> None:
         """End; without ``leave`` the others see a crash."""
-
-
-__all__ = ("Gossip", "Rumour", "State")

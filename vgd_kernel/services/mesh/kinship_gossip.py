@@ -121,6 +121,3 @@ class KinshipGossip:
 def _rumour(member: kinship.Member) -> Rumour:
     state = cast("State", member.state.name.lower())
     return Rumour(member.name, state, member.meta.get("address", ""), member.meta.get("life", ""))
-
-
-__all__ = ("PACES", "KinshipGossip")

@@ -112,6 +112,3 @@ def adopt(
     task = tasks.spawn(work())
     task.add_done_callback(lambda _: None if has_begun else connected.close())
     return task
-
-
-__all__ = ("Listener", "adopt")

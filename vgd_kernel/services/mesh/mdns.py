@@ -123,6 +123,3 @@ async def _browsing(
 
 def _label(fingerprint: bytes) -> str:
     return fingerprint[:8].hex()
-
-
-__all__ = ("DOOR_LIMIT_S", "SERVICE", "announced", "find_doors")

@@ -31,6 +31,3 @@ class NoGossip:
 
     async def close(self, *, leave: bool = True) -> None:
         """Have nothing to close."""
-
-
-__all__ = ("NoGossip",)

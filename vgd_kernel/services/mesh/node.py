@@ -367,6 +367,3 @@ def _version_problem(member: Member, own: Greeting) -> str:
         f"{other.version[:40] or 'of an unknown version'}, which is too much {age} than "
         f"{own.version}. Upgrade {which}."
     )
-
-
-__all__ = ("Answer", "Mesh")

@@ -8,9 +8,9 @@ import logging
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
-from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.mesh.gossip import Gossip
@@ -94,6 +94,3 @@ async def _gossip(settings: MeshSettings) -> Gossip:
 
     logger.info("kinship is not installed, so this member probes each of the others itself")
     return NoGossip()
-
-
-__all__ = ("is_wanted", "open_mesh")

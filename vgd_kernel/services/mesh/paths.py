@@ -281,6 +281,3 @@ class Paths:
         for id in tuple(self._callers):
             self.drop(id)
         await self._tasks.close()
-
-
-__all__ = ("DIAL_LIMIT_S", "Paths", "Port", "StrangerError")

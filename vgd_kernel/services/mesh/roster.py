@@ -214,6 +214,3 @@ class Roster:
             if now_s - last_s > FORGET_S and not (rumour and rumour.seems_alive):
                 for table in (self.members, self.rumours, self._rumoured_s):
                     table.pop(id, None)
-
-
-__all__ = ("GossipKey", "Greeting", "Member", "Roster", "id_of")

@@ -268,6 +268,3 @@ class Scout:
             await asyncio.to_thread(write_private, path, text.encode())
         except OSError as error:
             logger.debug("Cannot save the member list in %s: %s", path, error)
-
-
-__all__ = ("NOTED", "ROUND_S", "Scout")

@@ -64,6 +64,3 @@ class Move:
 def relative(path: Path, folder: Path) -> str:
     """Return a path relative to a folder, with forward slashes and ``..`` where needed."""
     return relative_path(path, folder)
-
-
-__all__ = ("Move", "relative")

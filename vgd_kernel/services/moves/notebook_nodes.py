@@ -103,6 +103,3 @@ def _retarget_file(file: Path, move: Move, root: Path) -> None:
         raise PermissionError("the file is read-only")
     write_whole(file, FileStyle(source).write(updated).encode())
     logger.info("Updated the notebook nodes of %s: %s moved to %s.", file, move.old, move.new)
-
-
-__all__ = ("retarget", "retarget_files")

@@ -24,6 +24,3 @@ def network_services(
         MqttConnector: OwnMqttConnector(),
         NetworkTimes: settings.times(),
     }
-
-
-__all__ = ("network_services",)

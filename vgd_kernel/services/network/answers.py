@@ -80,6 +80,3 @@ def date_header() -> bytes:
         _dates.clear()
         known = _dates[second] = email.utils.formatdate(second, usegmt=True).encode()
     return known
-
-
-__all__ = ("Answer", "Receive", "Send", "date_header", "send_answer", "until_gone")

@@ -509,6 +509,3 @@ class Apps:
             return None
         longest = max(prefixes, key=len)
         return longest, self._apps[longest]
-
-
-__all__ = ("WATCH_AFTER_S", "Answer", "Deliver", "Mount", "Receive", "Routes", "Serve")

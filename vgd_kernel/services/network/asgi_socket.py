@@ -78,6 +78,3 @@ class AsgiSocket:
                 return
             text = event.get("text")
             yield event["bytes"] if text is None else text
-
-
-__all__ = ("CLOSE_LIMIT_S", "QUEUE_SIZE", "AsgiSocket")

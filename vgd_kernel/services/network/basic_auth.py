@@ -99,6 +99,3 @@ class Password:
 
 def _credentials(scope: Any) -> bytes:
     return next((value for name, value in scope["headers"] if name == b"authorization"), b"")
-
-
-__all__ = ("BasicAuth", "Password")

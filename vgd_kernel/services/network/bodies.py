@@ -238,6 +238,3 @@ def _set(here: Any, key: str, value: Any) -> None:
         here[int(key)] = value
     else:
         here[key] = value
-
-
-__all__ = ("LIMIT_BYTES", "UPLOAD_LIMIT_BYTES", "is_parsed", "read_body")

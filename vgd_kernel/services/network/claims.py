@@ -145,6 +145,3 @@ def _filled(segment: str, value: str) -> str:
         return words[1].partition("|")[0] if words else value
 
     return _PARAMETER.sub(example, segment).replace("*", value)
-
-
-__all__ = ("Claim", "Kind")

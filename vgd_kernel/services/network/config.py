@@ -114,6 +114,3 @@ class NetworkSettings(BaseModel):
             http_request_timeout_s=self.http_request_timeout_s,
             tcp_message_queue_size=self.tcp_message_queue_size,
         )
-
-
-__all__ = ("NetworkSettings", "StaticFolder")

@@ -137,6 +137,3 @@ def _one_vary(headers: Sequence[Header]) -> list[Header]:
     names = [value for name, value in headers if name == "Vary"]
     rest = [pair for pair in headers if pair[0] != "Vary"]
     return [*rest, ("Vary", ", ".join(names))] if names else rest
-
-
-__all__ = ("Cors", "CorsSettings", "Texts", "with_headers")

@@ -170,6 +170,3 @@ class FrontLink:
                     self.reserved, self.claims = map(_claims, (frame["reserved"], frame["claims"]))
                     self.scheme = frame.get("scheme", "http")
                     on_change()
-
-
-__all__ = ("Front", "FrontLink")

@@ -351,13 +351,3 @@ def _text(error: BaseException) -> str:
         host, port = tried.groups() if tried else (error.host, error.port)
         return f"connect {_code(error)} {host}:{port}"
     return str(error) or type(error).__name__
-
-
-__all__ = (
-    "HEADER_BYTES",
-    "MAX_REDIRECTS",
-    "QUEUE_SIZE",
-    "AiohttpClient",
-    "AiohttpSession",
-    "href",
-)

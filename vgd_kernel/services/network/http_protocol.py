@@ -315,6 +315,3 @@ def _line(name: str, value: str) -> bytes:
     if name.lower() in _UNUSUAL or not _NAME.fullmatch(name) or not _VALUE.fullmatch(value):
         return b""
     return f"{name.lower()}: {value}\r\n".encode("latin-1", "replace")
-
-
-__all__ = ("HEAD_BYTES", "HEAD_S", "REQUEST_S", "FlowHttpProtocol", "missing_parts", "plain_head")

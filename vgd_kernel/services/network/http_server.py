@@ -350,17 +350,3 @@ def bind(host: str, port: int) -> socket.socket:
             "port, or set VGD_HTTP_PORT to another one."
         ) from None
     return bound
-
-
-__all__ = (
-    "BACKLOG",
-    "KEEP_ALIVE_S",
-    "LARGEST_MESSAGE_BYTES",
-    "FlowHttpServer",
-    "Listener",
-    "bind",
-    "equip",
-    "root_of",
-    "routes_of",
-    "tls_of",
-)

@@ -73,6 +73,3 @@ class LargeBody(asyncio.BufferedProtocol):
             self._received(part, None)
         else:
             self._received(part, b"" if self._cycle.response_complete else self._file.getvalue())
-
-
-__all__ = ("LargeBody", "length_of")

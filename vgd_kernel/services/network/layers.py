@@ -72,15 +72,3 @@ def adding_headers(send: Send, headers: Iterable[tuple[str, str]]) -> Send:
         return send(event)
 
     return adding if more else send
-
-
-__all__ = (
-    "NEXT",
-    "TRANSPORT",
-    "Layer",
-    "adding_headers",
-    "as_prefix",
-    "chain",
-    "is_below",
-    "only_below",
-)

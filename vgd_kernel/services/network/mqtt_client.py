@@ -309,6 +309,3 @@ class _SocketTransport(asyncio.Transport):
 
     def abort(self) -> None:
         self._reading.cancel()
-
-
-__all__ = ("CLOSE_LIMIT_S", "CONNECT_LIMIT_S", "OwnMqttConnector", "ReconnectingClient")

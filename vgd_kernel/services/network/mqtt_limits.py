@@ -104,6 +104,3 @@ def allowed(subscription: MqttSubscription) -> MqttSubscription:
     if subscription.no_local and subscription.topic.startswith(_SHARED):
         return replace(subscription, no_local=False)
     return subscription
-
-
-__all__ = ("LARGEST_ID", "LARGEST_PACKET", "BrokerLimits", "allowed")

@@ -221,6 +221,3 @@ class Link(asyncio.Protocol):
             self._pulse.cancel()
         if self._transport is not None:
             self._transport.abort()
-
-
-__all__ = ("Link",)

@@ -206,6 +206,3 @@ class Outbox:
         self._sent.clear()
         self._again.clear()
         self._waiting.clear()
-
-
-__all__ = ("MOST_ENDS", "MOST_WAITING", "WAITING_LIMIT", "Outbox")

@@ -192,31 +192,3 @@ def unsubscribe_packet(topic: str, number: int, *, version: int) -> bytes:
 def disconnect_packet(version: int) -> bytes:
     """Return DISCONNECT, an orderly one."""
     return b"\xe0\x02\x00\x00" if version == 5 else b"\xe0\x00"
-
-
-__all__ = (
-    "CONNACK",
-    "DISCONNECT",
-    "PING",
-    "PINGRESP",
-    "PUBACK",
-    "PUBCOMP",
-    "PUBLISH",
-    "PUBREC",
-    "PUBREL",
-    "SUBACK",
-    "UNSUBACK",
-    "Packet",
-    "PacketReader",
-    "acknowledge",
-    "connect_packet",
-    "disconnect_packet",
-    "frame",
-    "publish_packet",
-    "read_acknowledge",
-    "read_disconnect",
-    "read_publish",
-    "read_subscribed",
-    "subscribe_packet",
-    "unsubscribe_packet",
-)

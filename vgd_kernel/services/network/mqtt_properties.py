@@ -160,6 +160,3 @@ def _read(kind: _Kind, data: bytes, at: int) -> tuple[Any, int]:
         return (key, text), at
     layout = _STRUCTS[kind]
     return layout.unpack_from(data, at)[0], at + layout.size
-
-
-__all__ = ("pack_number", "pack_properties", "pack_text", "read_properties", "read_text")

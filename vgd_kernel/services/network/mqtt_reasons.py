@@ -56,6 +56,3 @@ def reason(code: int, properties: Mapping[str, Any] | None = None) -> str:
     if told.get("reasonString"):
         text += f": {told['reasonString']}"
     return text
-
-
-__all__ = ("OVER_MESSAGES", "REFUSED", "UNKNOWN_PACKET_ID", "reason")

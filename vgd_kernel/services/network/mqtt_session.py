@@ -123,6 +123,3 @@ def _refusal(subscription: MqttSubscription, why: str) -> PeerError:
         f"the broker rejected the subscription to {subscription.topic!r}: {why}. No messages will "
         "be received on it."
     )
-
-
-__all__ = ("Session", "Step")

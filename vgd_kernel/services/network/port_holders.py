@@ -85,6 +85,3 @@ def _read(path: Path) -> Holder | None:
     except (OSError, ValueError, TypeError, psutil.Error):
         return None
     return holder if is_alive else None
-
-
-__all__ = ("Holder", "PortHolders", "Role")

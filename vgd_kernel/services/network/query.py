@@ -136,6 +136,3 @@ def _compact(value: Any) -> Any:
     if isinstance(value, list):
         return [_compact(item) for item in value if item is not UNDEFINED]
     return {k: _compact(v) for k, v in value.items()} if isinstance(value, dict) else value
-
-
-__all__ = ("parse_query",)

@@ -115,6 +115,3 @@ def describe(
         "route": {"path": pattern},
         "socket": {"remoteAddress": address, "remotePort": port},
     }
-
-
-__all__ = ("BODY_METHODS", "describe", "read_cookies", "read_headers", "without_jupyter_cookies")

@@ -103,6 +103,3 @@ def below(root: str, path: str) -> str:
         return ""
     rest = path[len(root) :]
     return rest if rest[:1] == "/" else "" if rest else "/"
-
-
-__all__ = ("Match", "UndecodableError", "allowed_methods", "below", "compile_route")

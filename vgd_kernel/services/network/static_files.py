@@ -145,6 +145,3 @@ def _type_of(file: Path) -> str:
     kind = _TYPES.get(suffix) or mimetypes.guess_type(f"a{suffix}")[0] or "application/octet-stream"
     is_text = kind.startswith(("text/", "application/javascript", "application/json"))
     return f"{kind}; charset=UTF-8" if is_text else kind
-
-
-__all__ = ("StaticFiles", "static_layers")

@@ -291,16 +291,3 @@ class _Request:
             if not self._has_ended:
                 self._finish()
                 self._writer.close()
-
-
-__all__ = (
-    "Streams",
-    "Tunnel",
-    "UnreachableError",
-    "enter_tunnel",
-    "open_tunnel",
-    "read_frame",
-    "refuse",
-    "serve_tunnel",
-    "write_frame",
-)

@@ -118,6 +118,3 @@ def join(listener: Listener, end: socket.socket) -> None:
     with suppress(OSError, EOFError), end:
         while True:
             end.sendall(pipe.recv_bytes())
-
-
-__all__ = ("Channel", "join")

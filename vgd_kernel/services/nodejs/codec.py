@@ -289,6 +289,3 @@ def _refused(seen: str, limit: str) -> ThrownError:
         f"A value for Node.js {seen}, and the limit is {limit}. Send it in chunks",
         kind="RangeError",
     )
-
-
-__all__ = ("MAX_BYTES", "MAX_DEPTH", "Codec")

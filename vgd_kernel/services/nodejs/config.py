@@ -25,6 +25,3 @@ class NodeJsSettings(BaseModel):
     by default it is installed with the first community node."""
     node_silence_s: Seconds = Field(default=10.0, gt=0)
     """Heartbeat timeout in seconds, after which Node.js is restarted."""
-
-
-__all__ = ("NodeJsSettings",)

@@ -124,6 +124,3 @@ def _version(program: str, _modified_ns: int) -> tuple[int, ...]:
 def _numbers(text: str) -> tuple[int, ...]:
     match = re.match(r"(\d+)\.(\d+)\.(\d+)", text)
     return tuple(map(int, match.groups())) if match else ()
-
-
-__all__ = ("OLDEST", "NoNodeJsError", "NodeJs", "find_nodejs")

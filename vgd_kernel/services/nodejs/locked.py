@@ -103,6 +103,3 @@ class LockedPackages:
             "set HTTPS_PROXY or configure a mirror in ~/.npmrc. Without network access, "
             f"{self.offline}."
         )
-
-
-__all__ = ("LockedPackages",)

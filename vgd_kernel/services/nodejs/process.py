@@ -329,6 +329,3 @@ class NodeProcess:
         if any("heap out of memory" in line for line in output):
             reason = "ran out of memory"
         self.ended.set_result(Ending(self._kill_reason or reason, self._is_hung, output))
-
-
-__all__ = ("SCRIPTS", "Ending", "Handlers", "Launch", "NodeProcess")

@@ -225,6 +225,3 @@ class RevisionStore:
     def close(self) -> None:
         """Close the file."""
         self._database.close()
-
-
-__all__ = ("FlowRevision", "RevisionStore", "UnknownRevisionError")

@@ -64,6 +64,3 @@ class RightsSettings(BaseModel):
         return any(
             "flows:change" in may and "jobs:change" not in may for may in map(granted, roles)
         )
-
-
-__all__ = ("LocalUser", "RightsSettings", "Roles")

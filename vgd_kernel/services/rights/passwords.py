@@ -12,6 +12,3 @@ def password_matches(password: str, hashed: str) -> bool:
         return bcrypt.checkpw(data, hashed.encode())
     except ValueError:  # no hash at all
         return False
-
-
-__all__ = ("password_matches",)

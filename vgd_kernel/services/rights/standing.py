@@ -54,6 +54,3 @@ class Standing:
             f"The job's owner, {owner}, no longer has the {NEEDED} permission. Restore it, or "
             "have a user who has it add the job."
         )
-
-
-__all__ = ("NEEDED", "Standing")

@@ -53,6 +53,3 @@ def _apply(secret: str, vector: bytes, data: bytes) -> bytes:
     cipher = Cipher(algorithms.AES(hashlib.sha256(secret.encode()).digest()), modes.CTR(vector))
     both = cipher.encryptor()  # the two directions of a stream cipher are the same
     return both.update(data) + both.finalize()
-
-
-__all__ = ("MARK", "decrypt", "encrypt", "is_encrypted")

@@ -50,6 +50,3 @@ class SecretSettings(BaseModel):
     @classmethod
     def _join(cls, value: object) -> object:
         return ", ".join(map(str, value)) if isinstance(value, list) else value
-
-
-__all__ = ("SecretSettings",)

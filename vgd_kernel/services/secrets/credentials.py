@@ -224,6 +224,3 @@ def _with_secret(pair: Any, secrets: Mapping[str, Any]) -> Any:
     if isinstance(pair, dict) and pair.get("type") == "cred" and pair.get("name") in secrets:
         return {**pair, "value": secrets[pair["name"]]}
     return pair
-
-
-__all__ = ("KEPT", "Change", "CredentialSet")

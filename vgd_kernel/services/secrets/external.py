@@ -121,6 +121,3 @@ class ExternalSecrets:
                 "VGD_SECRET_FOLDERS, or ask the server's administrator to add the folder."
             )
         return read_secret(real)
-
-
-__all__ = ("ExternalSecrets",)

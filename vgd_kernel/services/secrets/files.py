@@ -37,6 +37,3 @@ def read_secret(path: Path) -> str:
     if not (secret := text.removesuffix("\n").removesuffix("\r")):
         raise PlatformError(f"{path} is empty. Write the secret to it.")
     return secret
-
-
-__all__ = ("MOST_BYTES", "read_secret")

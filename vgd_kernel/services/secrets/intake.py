@@ -210,19 +210,3 @@ def _without(entry: Entry, names: Collection[str]) -> Entry:
 
 def _word(name: str) -> str:
     return re.sub(r"[^A-Za-z0-9_]", "_", name)[:40]
-
-
-__all__ = (
-    "PARAMETERS",
-    "VALUE",
-    "VARIABLES",
-    "Intake",
-    "foreign_references",
-    "has_moved_mark",
-    "has_moved_secrets",
-    "marked",
-    "outline",
-    "overriding",
-    "place_of",
-    "unmarked",
-)

@@ -412,6 +412,3 @@ def _with_rows(entry: Entry) -> Entry:
     there = {row.get("name") for row in rows if isinstance(row, Mapping)}
     more = [{"name": name, "type": "cred"} for name in marked(entry) if name not in there]
     return {**entry, "env": [*rows, *more]} if more else entry
-
-
-__all__ = ("SecretStore", "flow_in", "require_variables")

@@ -26,9 +26,10 @@ import httpx
 
 from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.files import MOST_BYTES, read_secret
-from vgd_kernel.system.http import is_loopback, limited
+from vgd_kernel.system.http import limited
 
 _OF_VAULT_ITSELF = frozenset({"auth", "sys", "identity", "cubbyhole"})
 """``auth/token/lookup-self`` would hand out our own token."""
@@ -282,6 +283,3 @@ def _content(status: int, body: bytes) -> dict[str, Any]:
     if status == httpx.codes.TOO_MANY_REQUESTS or httpx.codes.is_server_error(status):
         raise _AwayError(f"{seen}. Check that it is unsealed and healthy.")
     raise _StatusError(seen, "The response is not a JSON secret. Check VGD_VAULT_ADDRESS.")
-
-
-__all__ = ("VaultApi", "key_of")

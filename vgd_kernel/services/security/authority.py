@@ -465,6 +465,3 @@ def _check_shared(prefix: str, role: Role, uses: int, lifetime_s: float) -> None
 
 def _digest(secret: bytes) -> str:
     return hashlib.sha256(secret).hexdigest()
-
-
-__all__ = ("INVITATION_S", "LIFETIME_S", "Authority", "RevokedError")

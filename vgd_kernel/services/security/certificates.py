@@ -240,21 +240,3 @@ def _usage(*, authority: bool) -> x509.KeyUsage:
         encipher_only=False,
         decipher_only=False,
     )
-
-
-__all__ = (
-    "at",
-    "curve_key_of",
-    "half_life_s",
-    "has_long_oid",
-    "key_digest",
-    "key_to_pem",
-    "make_certificate",
-    "make_request",
-    "make_revocations",
-    "make_root",
-    "new_key",
-    "number_of",
-    "peer_of_certificate",
-    "to_pem",
-)

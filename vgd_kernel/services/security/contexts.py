@@ -139,6 +139,3 @@ def _refusal(reason: str, text: str) -> ssl.SSLCertVerificationError:
     error = ssl.SSLCertVerificationError(ssl.SSL_ERROR_SSL, text)
     error.reason, error.verify_message = reason, text
     return error
-
-
-__all__ = ("Connections", "RoleContext", "make_context", "peer_of")

@@ -55,6 +55,3 @@ def from_z85(text: bytes) -> bytes:
     from zmq.utils import z85
 
     return bytes(z85.decode(text))
-
-
-__all__ = ("CurveKeys", "derive_curve_keys", "from_z85", "to_z85")

@@ -203,13 +203,3 @@ def has_roles(security: Any) -> bool:
 def _ops(message: Any) -> Iterator[str]:
     parts = message if isinstance(message, (list, tuple)) else (message,)
     return (part["op"] for part in parts if isinstance(part, dict) and "op" in part)
-
-
-__all__ = (
-    "WORKER_TO_SCHEDULER",
-    "WORKER_TO_WORKER",
-    "RoleComm",
-    "dask_security",
-    "has_roles",
-    "may_ask",
-)

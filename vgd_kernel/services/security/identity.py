@@ -356,6 +356,3 @@ def keep_identity(
     folder.chmod(0o700)
     for name, data in zip(FILES, (key, certificate, authority, revoked), strict=True):
         write_private(folder / name, data)
-
-
-__all__ = ("Identity", "keep_identity")

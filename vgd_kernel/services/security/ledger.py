@@ -171,6 +171,3 @@ class Ledger:
             return cls(data["domain"], tuple(issued), tuple(invitations))
         except (TypeError, KeyError) as error:
             raise ValueError(f"not a ledger: {error}") from None
-
-
-__all__ = ("GRACE_S", "Invitation", "Issued", "Ledger")

@@ -75,6 +75,3 @@ def check_name(text: str) -> str:
             "underscores, such as edge-1."
         )
     return text
-
-
-__all__ = ("ROLES", "Peer", "Role", "check_name")

@@ -88,6 +88,3 @@ class HandshakeLog(logging.Filter):
         self._logged_s[key] = now_s
         record.msg, record.args = "Cannot establish a secure connection with %s: %s", key
         return True
-
-
-__all__ = ("JOIN", "HandshakeLog", "tls_reason")

@@ -114,6 +114,3 @@ def _notebook(sources: list[str]) -> str:
     kernel = {"name": "vgd", "display_name": "VGD (Python 3)", "language": "python"}
     notebook = {"cells": cells, "metadata": {"kernelspec": kernel}}
     return json.dumps({**notebook, "nbformat": 4, "nbformat_minor": 5}, indent=1) + "\n"
-
-
-__all__ = ("FOLDER", "Starter", "starters")

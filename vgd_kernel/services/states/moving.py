@@ -233,6 +233,3 @@ def _moved(value: Any, before: Path, after: Path) -> Any:
     if isinstance(value, str) and Path(value).is_relative_to(before):
         return str(after / Path(value).relative_to(before))
     return value
-
-
-__all__ = ("StateError", "correct_runs", "look_around", "settle", "take")

@@ -79,13 +79,3 @@ def folder_among(state: Path, files: Iterable[str]) -> str:
     """Return the folder of a state folder that lies above one of some files; empty: none does."""
     above = (folder for file in files for folder in Path(file).parents)
     return next((str(each) for each in above if name_of_state(each) == state.name), "")
-
-
-__all__ = (
-    "Origin",
-    "describe",
-    "folder_among",
-    "name_of_state",
-    "read_origin",
-    "write_origin",
-)

@@ -147,6 +147,3 @@ def _read(path: Path, folder: Path, files: tuple[str, ...]) -> KeptState | None:
     records = (read_record(folder / run).get("target", "") for run in state.runs)
     before = folder_among(path, (*map(str, records), *files))
     return replace(state, origin=Origin(before))
-
-
-__all__ = ("DATABASE", "KeptState", "Standing", "read_state", "survey")

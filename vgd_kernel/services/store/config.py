@@ -28,6 +28,3 @@ class StoreSettings(BaseModel):
     over."""
     etcd_program: str = "etcd"
     """With several servers: the etcd executable (3.4 or newer) that each of them starts."""
-
-
-__all__ = ("StoreSettings",)

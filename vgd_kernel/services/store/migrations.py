@@ -252,5 +252,3 @@ LOCAL_TABLES: tuple[str, ...] = (
     "message_history",
 )
 """Tables that each of several servers keeps for itself, written by ``transaction(local=True)``."""
-
-__all__ = ("LOCAL_TABLES", "MIGRATIONS")

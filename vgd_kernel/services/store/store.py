@@ -111,6 +111,3 @@ def _hold(folder: Path) -> sqlite3.Connection:
 def is_replica(folder: Path) -> bool:
     """Tell whether a state folder belongs to one of several servers."""
     return (folder / SEAT).exists()
-
-
-__all__ = ("SEAT", "StateInUseError", "Store", "is_replica")

@@ -183,6 +183,3 @@ class _Parts:
 
     def close(self) -> None:
         """Do nothing: what was written is still wanted."""
-
-
-__all__ = ("from_arrow", "knows_arrow", "to_arrow")

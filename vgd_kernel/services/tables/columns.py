@@ -96,6 +96,3 @@ def put_together(parts: list[Any], read: Callable[[Any], Any] = column_together)
     frame.columns = pandas.Index(names) if names else pandas.RangeIndex(0)
     frame.columns.names = names_of_columns
     return frame
-
-
-__all__ = ("column_apart", "column_together", "put_together", "take_apart")

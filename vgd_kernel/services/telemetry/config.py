@@ -71,6 +71,3 @@ class TelemetrySettings(BaseModel):
                 "mailto:ADDRESS, https://…, slack:https://…, an Apprise URL or flow:DEPLOYMENT/NODE"
             )
         return receivers
-
-
-__all__ = ("TelemetrySettings",)

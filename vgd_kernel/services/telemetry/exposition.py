@@ -34,6 +34,3 @@ def _number(value: float) -> str:
     if math.isfinite(value):
         return repr(value + 0)  # True counts as 1
     return "NaN" if math.isnan(value) else ("+Inf" if value > 0 else "-Inf")
-
-
-__all__ = ("CONTENT_TYPE", "expose")

@@ -69,14 +69,3 @@ def log_deployment_line(flow: str, line: Mapping[str, Any]) -> None:
     if _logs_deployments.is_set():
         level = LEVELS.get(line["level"], logging.INFO)
         _deployments.log(level, "%s", line["text"], extra=about({**line, "flow": flow}))
-
-
-__all__ = (
-    "LEVELS",
-    "JsonLines",
-    "about",
-    "fields_of",
-    "json_handler",
-    "log_deployment_line",
-    "log_deployments",
-)

@@ -97,6 +97,3 @@ def is_counter(sample_name: str) -> bool:
     """Tell whether samples of this name only grow."""
     metric = _BY_SAMPLE.get(sample_name)
     return sample_name.endswith("_total") if metric is None else metric.kind != "gauge"
-
-
-__all__ = ("HISTOGRAM_SUFFIXES", "LATENCY_BOUNDS_S", "METRICS", "Metric", "is_counter", "metric_of")

@@ -98,6 +98,3 @@ def _status(head: bytes, token: str) -> HTTPStatus:
     scheme, _, shown = headers.get(b"authorization", b"").strip().partition(b" ")
     is_known = scheme.lower() == b"bearer" and hmac.compare_digest(shown, token.encode())
     return HTTPStatus.OK if is_known or not token else HTTPStatus.UNAUTHORIZED
-
-
-__all__ = ("metrics_port",)

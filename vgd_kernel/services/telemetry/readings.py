@@ -116,11 +116,3 @@ def _histogram(
         yield Sample(f"{name}_bucket", {**labels, "le": bound}, count)
     yield Sample(f"{name}_sum", labels, sum_s)
     yield Sample(f"{name}_count", labels, buckets[-1])
-
-
-__all__ = (
-    "process_samples",
-    "read_process",
-    "run_samples",
-    "served_samples",
-)

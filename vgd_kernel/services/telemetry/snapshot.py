@@ -182,5 +182,3 @@ _LATE_S = 5.0
 """A copy counts while its nodes start, which may take so long before it is first measured."""
 
 _NEVER_FROM_ZERO = frozenset({"vgd_copy_starts_total", "vgd_worker_cpu_seconds_total"})
-
-__all__ = ("Differences", "Sample", "SeriesKey", "Snapshot", "quantile")

@@ -208,5 +208,3 @@ NETWORK_ACTIONS: dict[str, Action] = {
     "ws": ws,
 }
 """Name in a case to what carries it out."""
-
-__all__ = ("GAP_S", "HOST", "NETWORK_ACTIONS", "Action", "end_connections")

@@ -78,6 +78,3 @@ def missing(case: Mapping[str, Any], registry: Registry) -> str:
         if "do" in step and step["do"] not in ACTIONS:
             return f"action {step['do']} is not implemented"
     return ""
-
-
-__all__ = ("ACTIONS", "Case", "load_cases", "missing", "refuses")

@@ -158,6 +158,3 @@ async def make_certificate(folder: Path) -> None:
         raise RuntimeError(
             "openssl did not create a certificate. Version 1.1.1 or newer is required"
         )
-
-
-__all__ = ("FIXTURES", "Broker", "Fixtures", "free_port", "free_ports", "make_certificate")

@@ -183,6 +183,3 @@ def _side_effects(case: Mapping[str, Any], out: Mapping[str, Any]) -> dict[str, 
         if key in out:
             found[f"expected_{key}"] = out[key]
     return found
-
-
-__all__ = ("judge",)

@@ -66,6 +66,3 @@ def _listed(path: str) -> list[str]:
         return os.listdir(f"/proc/{path}")  # noqa: PTH208 - names are all that is needed
     except OSError:
         return []
-
-
-__all__ = ("Neighbours",)

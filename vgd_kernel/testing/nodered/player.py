@@ -227,6 +227,3 @@ async def play(case: Case, registry: Registry) -> dict[str, Any]:
             await player.play()
         record = {**player.record, "vars": variables}
         return record if fixtures.proxied is None else {**record, "proxied": fixtures.proxied}
-
-
-__all__ = ("Player", "play")

@@ -64,6 +64,3 @@ def _claim(port: int) -> None:
 @functools.cache
 def _claims() -> int:
     return without_links(str(own_temporary_file("vgd-ports")), os.O_CREAT | os.O_RDWR)
-
-
-__all__ = ("PORTS", "closed_port", "free_port")

@@ -46,6 +46,3 @@ def debug_record(event: DebugMessage, entry: Mapping[str, Any], path: str) -> di
     elif to_text(entry.get("complete")) != "true":
         record["property"] = event.property
     return record
-
-
-__all__ = ("debug_record", "log_record", "status_record")

@@ -85,6 +85,3 @@ class SteadyLoop(asyncio.SelectorEventLoop):
     def time(self) -> float:
         """Return how many seconds the loop has waited."""
         return self._waits.passed_s
-
-
-__all__ = ("SteadyLoop",)

@@ -101,6 +101,3 @@ def decode(value: Any) -> Any:
         case "error":
             return ErrorValue(value.get("message", ""))
     return {key: decode(item) for key, item in in_order(value).items()}
-
-
-__all__ = ("decode", "encode")

@@ -28,5 +28,3 @@ PARTS: dict[str, Callable[[Contest], Iterator[Row]]] = {
     "tabs": tabs,
 }
 """Part to what measures it."""
-
-__all__ = ("PARTS",)

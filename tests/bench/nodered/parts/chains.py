@@ -70,6 +70,3 @@ def latency(contest: Contest) -> Iterator[Row]:
         return {"-p50": found["p50_us"], "-p99": found["p99_us"]}
 
     yield from rows_of("lat3", "us", contest.in_turn("lat3", read("lat3"), measure))
-
-
-__all__ = ("burst", "fanout", "lap", "latency", "split_join")

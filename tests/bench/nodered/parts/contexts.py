@@ -90,6 +90,3 @@ def in_user_directory(contest: Contest) -> Iterator[Row]:
     for name, flow in flows.items():
         values = contest.in_turn(name, flow, cpu_per_message, in_python=False)
         yield from rows_of(name, "us", values)
-
-
-__all__ = ("CASES", "contexts", "flow_of")

@@ -71,6 +71,3 @@ def functions(contest: Contest) -> Iterator[Row]:
                     yield row("companion-trip", "us", 2e6 / rate.node_red, 2e6 / rate.vgd)
     flow = chain("lap", with_modules(1), 4 * MESSAGES)
     yield from rows_of("module-cpu", "us", contest.in_turn("module-cpu", flow, cpu_per_message))
-
-
-__all__ = ("chain", "cpu_per_message", "functions", "ordinary", "with_modules")

@@ -42,6 +42,3 @@ def _wrk(runtime: Runtime, connections: int, seconds: int) -> dict[str, float]:
     if rate is None or slow is None or "Non-2xx" in said or "Socket errors" in said:
         raise RuntimeFailedError(f"wrk said: {said}")
     return {"": float(rate[1]), "-p99": float(slow[1]) * _MICROSECONDS[slow[2]]}
-
-
-__all__ = ("http",)

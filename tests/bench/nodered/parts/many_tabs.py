@@ -69,6 +69,3 @@ def _one(begin: Callable[[], Runtime], number: int, *, deploys: bool) -> dict[st
                 changed = with_change(runtime.flow, f"{kind}{number}")
                 found[suffix] = runtime.deploy(json.dumps(changed).encode(), kind)
     return found
-
-
-__all__ = ("tabs",)

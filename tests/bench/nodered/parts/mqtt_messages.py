@@ -86,6 +86,3 @@ def _rate(flow: Flow, port: int, total: int) -> float:
     if count < total:
         raise RuntimeFailedError(f"{total - count} of {total} messages did not come back")
     return total / (ended - began)
-
-
-__all__ = ("mqtt",)

@@ -35,6 +35,3 @@ def _first_answer(runtime: Runtime) -> float:
         return perf_counter() - runtime.began
     finally:
         runtime.stop()
-
-
-__all__ = ("start",)

@@ -16,8 +16,8 @@ from ports import free_port
 from websockets.asyncio.client import connect
 
 from vgd_kernel import Flow
-from vgd_kernel.app import runtime_services
 from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.equipment import runtime_services
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 

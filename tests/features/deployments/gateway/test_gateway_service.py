@@ -21,7 +21,8 @@ from vgd_kernel.features.deployments.gateway.ports import Ports
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.worker import hosted_http
-from vgd_kernel.features.deployments.worker.worker import WorkerOptions, host_flows
+from vgd_kernel.features.deployments.worker.worker import host_flows
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import installed
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.network import HttpServer

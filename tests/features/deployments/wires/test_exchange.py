@@ -12,7 +12,7 @@ from mesh import members
 from waiting import until
 
 from vgd_kernel.features.deployments.wires import TO_ALL, Peer, link, receiver, sockets
-from vgd_kernel.features.deployments.wires.exchange import channel_to
+from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.model.streamed_body import StreamedBody

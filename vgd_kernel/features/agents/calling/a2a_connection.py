@@ -272,6 +272,3 @@ def _wrong_card(seen: str) -> CallFailedError:
         "the agent's address.",
         "ECARD",
     )
-
-
-__all__ = ("BINDINGS", "CARD_PATH", "A2aConnection")

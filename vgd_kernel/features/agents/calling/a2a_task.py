@@ -140,6 +140,3 @@ def whole_numbers(value: Any) -> Any:
         return [whole_numbers(item) for item in value]
     is_whole = isinstance(value, float) and value.is_integer() and abs(value) <= 2**53
     return int(value) if is_whole else value
-
-
-__all__ = ("TaskView", "whole_numbers")

@@ -71,6 +71,3 @@ class HttpConnection:
 
 def _method(call: Call) -> str:
     return str(call.options.get("method") or "POST").upper()
-
-
-__all__ = ("HttpConnection",)

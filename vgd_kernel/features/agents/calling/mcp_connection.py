@@ -272,6 +272,3 @@ def _resource(result: dict[str, Any]) -> Reply:
 def _prompt(result: dict[str, Any]) -> Reply:
     messages = result["messages"]
     return Reply(_value([message["content"] for message in messages]), {"messages": messages})
-
-
-__all__ = ("FRESH_S", "McpConnection")

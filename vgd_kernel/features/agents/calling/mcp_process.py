@@ -173,6 +173,3 @@ async def _end(process: Process) -> None:
     finally:
         kill_all(family)
         await process.stop()
-
-
-__all__ = ("END_S", "TOO_LARGE", "ServerProcess")

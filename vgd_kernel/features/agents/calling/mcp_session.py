@@ -245,6 +245,3 @@ async def listing(fetch: Callable[..., Awaitable[Any]], name: str) -> list[dict[
 def as_data(model: Any) -> dict[str, Any]:
     """Return a value of the SDK as JSON data."""
     return dict(model.model_dump(mode="json", by_alias=True, exclude_none=True))
-
-
-__all__ = ("CLOSE_S", "MOST_PAGES", "McpSession", "as_data", "listing")

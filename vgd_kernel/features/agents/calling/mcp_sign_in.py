@@ -99,6 +99,3 @@ async def _sign_in(link: RouterLink, auth: UserAuth, challenge: Challenge | None
     finally:
         release()
         await cancel_and_wait(pasted)
-
-
-__all__ = ("PATIENCE_S", "sign_in_auth")

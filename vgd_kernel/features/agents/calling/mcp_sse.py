@@ -60,6 +60,3 @@ def sse_transport(url: str, http: httpx2.AsyncClient, on_end: Callable[[], None]
 
     http.send = watching  # type: ignore[method-assign]  # event hooks do not see network errors
     return sse_client(url, httpx_client_factory=client, max_sse_event_size=None)
-
-
-__all__ = ("FALLBACK_STATUSES", "sse_transport")

@@ -98,6 +98,3 @@ def _some(names: Iterable[str], most: int = 20) -> str:
     ordered = sorted(names)
     more = f" and {len(ordered) - most} more" if len(ordered) > most else ""
     return ", ".join(name[:80] for name in ordered[:most]) + more
-
-
-__all__ = ("ToolList",)

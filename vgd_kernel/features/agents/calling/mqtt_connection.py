@@ -214,6 +214,3 @@ def _read(url: str) -> tuple[str, dict[str, Any]]:
             raise CallFailedError(text, "EADDRESS")
         query[name] = _QUERY[name][value.lower()]
     return topic, query
-
-
-__all__ = ("MqttConnection",)

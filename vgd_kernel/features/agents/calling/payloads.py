@@ -76,6 +76,3 @@ def decode(data: bytes, content_type: str) -> Any:
         with contextlib.suppress(UnicodeError, LookupError):
             return data.decode(charset[1] if charset else "utf-8").removeprefix("\ufeff")
     return data
-
-
-__all__ = ("JSON", "as_json", "decode", "encode")

@@ -172,6 +172,3 @@ def wire_failure(error: BaseException) -> CallFailedError | None:
         return network_failure(f"Unknown host ({text})", "ENOTFOUND")
     is_away = any(getattr(each, "errno", 0) == errno.EHOSTUNREACH for each in chain)
     return network_failure("no connection", "EHOSTUNREACH" if is_away else "ECONNREFUSED")
-
-
-__all__ = ("Exchange", "SiteAuth", "causes", "exchange", "open_client", "wire_failure")

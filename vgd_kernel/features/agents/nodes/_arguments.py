@@ -137,13 +137,3 @@ def with_payload(fixed: dict[str, Any], payload: Any, schema: Mapping[str, Any])
     if len(missing) == 1 and payload is not None and (required or len(names or ()) == 1):
         return {missing[0]: payload, **fixed}
     return fixed
-
-
-__all__ = (
-    "MOST_FIELDS",
-    "arguments_field",
-    "arguments_form",
-    "fixed_arguments",
-    "form_schema",
-    "with_payload",
-)

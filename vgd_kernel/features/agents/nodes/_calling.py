@@ -74,6 +74,3 @@ class Calling:
         except CallFailedError as error:
             await self.caller.keep(msg, error)
             raise
-
-
-__all__ = ("CALLING_FORM", "COLOR", "Calling", "CallingNode", "answered", "router_of")

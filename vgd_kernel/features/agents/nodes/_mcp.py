@@ -112,6 +112,3 @@ class _ListedTool(Tool):
         """Check that the arguments are an object; the connection checks them by the schema."""
         if not isinstance(arguments, Mapping):
             raise ArgumentError(f'Invalid arguments for the tool "{self.name}": expected an object')
-
-
-__all__ = ("EXTRA", "MODULES", "ServerTools", "call_of", "list_for_form", "server_field")

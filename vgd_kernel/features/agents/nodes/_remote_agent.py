@@ -87,6 +87,3 @@ class RemoteAgent:
         )
         reply = await self._caller.call(self.link, call, dict(properties))
         return ToolResult(reply.payload, is_untrusted=True)
-
-
-__all__ = ("RemoteAgent",)

@@ -145,14 +145,3 @@ def shared_by(ctx: Context, id: str, type_name: str) -> Any:
             "problems."
         )
     return shared
-
-
-__all__ = (
-    "LOGINS",
-    "TARGET_FORM",
-    "TargetConfig",
-    "check_address",
-    "login_field",
-    "own_url_field",
-    "shared_by",
-)

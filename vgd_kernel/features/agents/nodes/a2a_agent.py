@@ -87,6 +87,3 @@ class A2aAgent(TargetConfig):
         if self.push:
             agent.listen(self.own_url.rstrip("/ "))
         ctx.share(agent)
-
-
-__all__ = ("A2aAgent",)

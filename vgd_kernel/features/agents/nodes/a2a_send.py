@@ -277,6 +277,3 @@ class OpenTasks:
     def _show(self) -> None:
         count = len(self._open)
         self._caller.show(f"{count} open task{'s' * (count > 1)}" if count else "")
-
-
-__all__ = ("A2aSend",)

@@ -100,6 +100,3 @@ class AskTheCaller(Node):
             await people.ask(msg, text or "Which folders?", details={REQUESTS: requests})
 
         return receive
-
-
-__all__ = ("AskTheCaller",)

@@ -110,6 +110,3 @@ class CallNode(CallingNode):
             return link, Call(address, msg.get("payload"), options)
 
         return Calling(ctx, self, prepare).receive
-
-
-__all__ = ("CallNode",)

@@ -59,6 +59,3 @@ class Endpoint(TargetConfig):
         """Share a link."""
         target = self._target(Address.parse(self.address), ctx)
         ctx.share(router_of(ctx.service).link(target, ctx))
-
-
-__all__ = ("Endpoint",)

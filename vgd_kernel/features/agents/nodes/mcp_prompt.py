@@ -81,6 +81,3 @@ def _schema(prompt: Mapping[str, Any]) -> dict[str, Any]:
         "properties": {each["name"]: {**each, "type": "string"} for each in arguments},
         "required": [each["name"] for each in arguments if each.get("required")],
     }
-
-
-__all__ = ("McpPrompt",)

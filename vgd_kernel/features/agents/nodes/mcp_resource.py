@@ -78,6 +78,3 @@ class McpResource(CallingNode):
             return link, _mcp.call_of(link, f"resource:{uri}" if uri else "list:resources")
 
         return Calling(ctx, self, prepare).receive
-
-
-__all__ = ("McpResource",)

@@ -151,6 +151,3 @@ class McpServer(TargetConfig):
         """Share the link and the tools."""
         link = router_of(ctx.service).link(self.target(ctx), ctx)
         ctx.share(ServerTools(ctx, link, prefix=self.prefix, trusts_hints=self.trust_hints))
-
-
-__all__ = ("McpServer",)

@@ -103,6 +103,3 @@ class McpTool(CallingNode):
             ctx.spawn(look(), source=True)
             ctx.on_close(server.link.watch(lambda: ctx.spawn(look(), source=True)))
         return calling.receive
-
-
-__all__ = ("McpTool",)

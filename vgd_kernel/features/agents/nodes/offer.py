@@ -120,6 +120,3 @@ class Offer(NodeWithCredentials):
             own_url=self.own_url.strip().rstrip("/"),
         )
         ctx.service(Offers).open(ctx, terms)  # type: ignore[type-abstract]  # by protocol
-
-
-__all__ = ("Offer",)

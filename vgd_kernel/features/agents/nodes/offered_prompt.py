@@ -50,6 +50,3 @@ class OfferedPrompt(Node):
         name, schema = tool_name(ctx.name) or tool_name(ctx.id), object_schema(self.parameters)
         about = self.description.strip()
         ctx.share(Material("prompt", name, about, schema, self.timeout_s, ctx.send))
-
-
-__all__ = ("OfferedPrompt",)

@@ -54,6 +54,3 @@ class OfferedResource(Node):
         uri, about = self.uri.strip(), self.description.strip()
         name, media_type = ctx.name or uri, self.media_type.strip()
         ctx.share(Material("resource", name, about, {}, self.timeout_s, ctx.send, uri, media_type))
-
-
-__all__ = ("OfferedResource",)

@@ -67,6 +67,3 @@ class TellTheCaller(Node):
             ctx.send(msg)
 
         return receive
-
-
-__all__ = ("TellTheCaller",)

@@ -208,6 +208,3 @@ def _only(entries: Sequence[Entry], what: str) -> Entry:
             f"flow.offer({what}=NODE)."
         )
     return entries[0]
-
-
-__all__ = ("FlowOffers",)

@@ -104,6 +104,3 @@ def offer_of_flow(flow: BaseFlow, id: str) -> Offer:
         return flow._current_run().ask(node, question, **args)
 
     return Offer(id, address_of_entry(flow.entry(id)), ask, base)
-
-
-__all__ = ("Offer", "offer_of_flow")

@@ -63,6 +63,3 @@ class DeadLetters(BaseRun):
                 "resent or deleted; list the dead letters again."
             )
         return len(handled)
-
-
-__all__ = ("DeadLetters",)

@@ -141,6 +141,3 @@ def _skill(entry: Entry) -> dict[str, Any]:
         "tags": ["flow", *properties],
         "inputModes": _MODES if takes_text else _MODES[1:],
     }
-
-
-__all__ = ("serving",)

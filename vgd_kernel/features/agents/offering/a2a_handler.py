@@ -267,6 +267,3 @@ def _as_protocol_error() -> Iterator[None]:
         raise errors.InternalError(str(error)) from None
     except FlowError as error:
         raise errors.InvalidParamsError(str(error)) from None
-
-
-__all__ = ("Handler",)

@@ -54,6 +54,3 @@ def with_final_mark(chunk: bytes) -> bytes:
         return chunk
     update["final"] = True
     return _DATA + json.dumps(event).encode() + b"\r\n\r\n"
-
-
-__all__ = ("is_legacy", "legacy_notification", "with_final_mark", "with_legacy_fields")

@@ -112,6 +112,3 @@ def said(task: types.Task, parts: Iterable[types.Part]) -> types.Message:
     """Return a message of the agent about a task."""
     ids = {"message_id": uuid.uuid4().hex, "task_id": task.id, "context_id": task.context_id}
     return types.Message(role=types.Role.ROLE_AGENT, parts=parts, **ids)
-
-
-__all__ = ("choose", "data_part", "parts_of", "request_of", "said")

@@ -155,6 +155,3 @@ class Pusher:
             "still poll the task.",
             "EPUSH",
         )
-
-
-__all__ = ("Guard", "Pusher")

@@ -267,6 +267,3 @@ class Tasks:
             self._ctx.state.pop(_KEY + oldest, None)
         if job.is_known:  # else a restart would run it again
             self._ctx.spawn(self._ctx.persist(*keys))
-
-
-__all__ = ("ARTIFACT", "ENDS", "RESTS", "Job", "Tasks")

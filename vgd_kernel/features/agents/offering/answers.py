@@ -107,6 +107,3 @@ def _is_block(block: Any) -> bool:
     if kind == "resource":
         return isinstance(block.get("resource"), dict) and "uri" in block["resource"]
     return kind in _BLOCKS and all(isinstance(block.get(key), str) for key in _BLOCKS[kind])
-
-
-__all__ = ("MOST_ANSWER_BYTES", "Answer", "answer_of", "check_size")

@@ -68,6 +68,3 @@ class Audit:
             counts = ", ".join(f"{name}: {n:,}" for name, n in self._totals.items() if n)
             text = f"{self._address} · {counts}"
             self._ctx.status("yellow" if self._totals["failed"] else "green", "dot", text)
-
-
-__all__ = ("Audit",)

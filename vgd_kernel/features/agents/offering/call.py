@@ -81,6 +81,3 @@ class Call:
             if kind != TURN:
                 return kind, payload
         return None
-
-
-__all__ = ("RECORDED", "TURN", "Call")

@@ -331,6 +331,3 @@ class Calls:
             if call.leave is not None:
                 call.leave()
         self._open.clear()
-
-
-__all__ = ("Calls",)

@@ -139,6 +139,3 @@ class Catalogue:
             )
         entrance = shared if isinstance(shared, Entrance) else None
         return [Entry(node, tool, entrance) for tool in await shared.tools()]
-
-
-__all__ = ("Catalogue", "Entry", "UnknownEntryError")

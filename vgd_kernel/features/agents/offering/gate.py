@@ -17,7 +17,8 @@ from dataclasses import dataclass
 from vgd_kernel.features.agents.offers import Terms
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.system.http import RateLimiter, is_local_host, is_loopback, is_own_origin
+from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.system.http import RateLimiter, is_local_host, is_own_origin
 
 MOST_CALLERS = 10_000
 """Whose token is remembered; beyond these the oldest is forgotten."""
@@ -181,6 +182,3 @@ class Gate:
             text = f"Too many requests; the limit is {most:,} per minute. Retry in {wait_s} s."
             raise RefusalError(429, text, {"Retry-After": str(wait_s)})
         self._rate.count(name, now_s)
-
-
-__all__ = ("ANONYMOUS", "Caller", "Gate", "RefusalError")

@@ -159,6 +159,3 @@ async def _body(request: Request) -> Any:
 
 def _event(kind: str, payload: Any) -> bytes:
     return b"event: %s\ndata: %s\n\n" % (kind.encode(), msgspec.json.encode(payload))
-
-
-__all__ = ("serving",)

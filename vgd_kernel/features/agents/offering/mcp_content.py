@@ -59,6 +59,3 @@ def _contents(answer: Answer, uri: str, media_type: str) -> dict[str, Any]:
 
 def _text(text: str) -> dict[str, str]:
     return {"type": "text", "text": text}
-
-
-__all__ = ("prompt_result", "resource_result", "tool_result")

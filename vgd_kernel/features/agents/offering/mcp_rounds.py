@@ -203,6 +203,3 @@ def _value_of(need: Need, response: Any) -> Any:
     except (ValidationError, FlowError) as error:
         raise MCPError(types.INVALID_PARAMS, f"Invalid response: {error!s:.500}") from None
     return values if need.form or values is None else values.get(ANSWER)
-
-
-__all__ = ("Request", "Round")

@@ -278,6 +278,3 @@ def _as_protocol_error() -> Iterator[None]:
     except (FlowError, ValidationError) as error:
         code = types.INVALID_PARAMS if isinstance(error, ArgumentError) else types.INTERNAL_ERROR
         raise MCPError(code, str(error)) from None
-
-
-__all__ = ("serving",)

@@ -89,6 +89,3 @@ class _Store(EventStore):
             if event.store is self and event.stream == stream and event.message is not None:
                 later.append((other, event.message))
         return later[::-1]
-
-
-__all__ = ("MOST_SESSIONS", "Sessions")

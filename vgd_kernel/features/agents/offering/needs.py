@@ -99,14 +99,3 @@ def value_from(text: str, schema: Any) -> Any:
         return json.loads(text, parse_constant=str)
     except (ValueError, RecursionError):
         return text
-
-
-__all__ = (
-    "ANSWER",
-    "Need",
-    "answer_from",
-    "arguments_from",
-    "is_for_caller",
-    "needs_of",
-    "value_from",
-)

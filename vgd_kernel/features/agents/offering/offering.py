@@ -25,6 +25,3 @@ class Offering:
     catalogue: Catalogue
     calls: Calls
     audit: Audit
-
-
-__all__ = ("BASE", "CALLER", "CARD", "Offering")

@@ -79,6 +79,3 @@ def _moved(schema: Any, place: str) -> Any:
     if isinstance(target := moved.get("$ref"), str) and f"{target}/".startswith("#/"):
         moved["$ref"] = place + target[1:]
     return moved
-
-
-__all__ = ("describe",)

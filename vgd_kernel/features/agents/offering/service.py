@@ -190,6 +190,3 @@ async def _reply(send: Any, status: int, body: Any, headers: Mapping[str, str]) 
     pairs = [(name.lower().encode(), text.encode()) for name, text in named.items()]
     await send({"type": "http.response.start", "status": status, "headers": pairs})
     await send({"type": "http.response.body", "body": data})
-
-
-__all__ = ("MOST_REQUEST_BYTES", "FlowOffers")

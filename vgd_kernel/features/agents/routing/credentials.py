@@ -128,6 +128,3 @@ def _sendable(secret: str) -> str:
             f"The secret {seen}. Enter a token or key in the config node.", "EAUTH"
         )
     return secret.strip()
-
-
-__all__ = ("Credentials",)

@@ -135,6 +135,3 @@ class DeadLetters:
             self._ctx.state.pop(_KEY + id, None)
             self._unkept.pop(id, None)
         await self._ctx.persist(*(_KEY + id for id in ids))
-
-
-__all__ = ("MOST_LETTERS", "DeadLetters", "plain_message", "summary_of")

@@ -228,6 +228,3 @@ class Inquiries:
 
     async def _take(self, question: Question, answer: Any) -> None:
         self._pending.settle(question.id, answer)
-
-
-__all__ = ("RouterLink",)

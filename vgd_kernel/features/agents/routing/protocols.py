@@ -49,6 +49,3 @@ def load_protocol(point: EntryPoint) -> Connect:
             "ENOPROTOOPT",
         ) from None
     return connect
-
-
-__all__ = ("GROUP", "find_protocol", "load_protocol")

@@ -54,6 +54,3 @@ class Retries:
             return None
         longest_s = backoff_s(self.failures - 1, self.policy.backoff_s, LONGEST_PAUSE_S)
         return max(error.retry_after_s, longest_s * (1 + chance) / 2)
-
-
-__all__ = ("LONGEST_PAUSE_S", "Retries")

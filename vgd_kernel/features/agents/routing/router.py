@@ -149,6 +149,3 @@ class NodeCaller:
         if status != self._status:
             self._status = status
             self._ctx.status(*status)
-
-
-__all__ = ("CallRouter",)

@@ -48,6 +48,3 @@ def network_failure(text: str, code: str) -> CallFailedError:
         advice = "The service may have stopped. Check its log."
         return CallFailedError(f"The connection failed ({text}). {advice}", code, "unknown")
     return CallFailedError(f"{text}. Check the address and the TLS settings.", code)
-
-
-__all__ = ("network_failure", "status_failure")

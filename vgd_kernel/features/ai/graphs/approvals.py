@@ -77,6 +77,3 @@ def _batch_schema(request: dict[str, Any]) -> dict[str, Any]:
 
 def _object(**properties: Any) -> dict[str, Any]:
     return {"type": "object", "properties": properties, "required": list(properties)}
-
-
-__all__ = ("as_approval", "resume_value")

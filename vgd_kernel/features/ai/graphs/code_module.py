@@ -75,6 +75,3 @@ class CodeSerializer(JsonPlusSerializer):
                 f"The graph's code has no top-level class {name}, so its stored objects are read "
                 f"as plain data. If you renamed the class, add the line: {name} = NewName"
             )
-
-
-__all__ = ("CodeSerializer", "execute", "new_module")

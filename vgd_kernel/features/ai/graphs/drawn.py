@@ -283,6 +283,3 @@ def _same(one: Any, other: Any) -> bool:
     if hasattr(one, "tobytes"):
         return bool(one.shape == other.shape and one.tobytes() == other.tobytes())
     return (one == other) is True or (one != one and other != other)
-
-
-__all__ = ("Action", "DrawnGraph", "FlowMessage", "FlowState", "Steps", "node_name")

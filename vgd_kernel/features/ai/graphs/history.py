@@ -82,6 +82,3 @@ class History:
                 f"Checkpoint {checkpoint!r:.80} was not found in the history of thread {thread!r}."
             )
         return to_jsonable(program.shown(state.values))
-
-
-__all__ = ("MOST_LISTED", "History")

@@ -113,6 +113,3 @@ class Loader:
 
 def _import_langgraph() -> None:
     from vgd_kernel.features.ai.graphs import program, store, written  # noqa: F401 - takes a second
-
-
-__all__ = ("Loader",)

@@ -64,6 +64,3 @@ class Packing:
 
 def _refuse(*_: object) -> NoReturn:
     raise TypeError("an open request cannot be stored")
-
-
-__all__ = ("Packing",)

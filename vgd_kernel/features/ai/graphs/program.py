@@ -145,6 +145,3 @@ def _with_request(msg: Message) -> Message:
 def _question(shown: Mapping[str, Any]) -> Question:
     msg = {"_msgid": shown["msgid"], "session": shown["session"]}
     return Question("", shown["node"], shown["text"], shown["choices"], shown["details"], msg=msg)
-
-
-__all__ = ("DrawnProgram", "MessageSerializer", "Program")

@@ -167,6 +167,3 @@ def _page(thread: Thread, number: int) -> str:
 
 def _pages(thread: Thread) -> list[str]:
     return [_page(thread, number) for number in range(thread.record["size"] // PAGE_BYTES + 1)]
-
-
-__all__ = ("PAGE_BYTES", "Records", "Status", "Thread")

@@ -127,6 +127,3 @@ class JournalSaver(SqliteSaver):
     async def aget_delta_channel_history(self, **choice: Any) -> Any:
         """Return the writes of channels that keep only their changes."""
         return self.get_delta_channel_history(**choice)
-
-
-__all__ = ("Append", "JournalSaver")

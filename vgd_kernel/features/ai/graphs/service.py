@@ -25,6 +25,3 @@ class LangGraphs:
         ctx.offer("go_on", threads.go_on)
         ctx.offer("forget", threads.forget)
         return ctx.parallel(threads.begin, at_once=settings.at_once, in_order=False)
-
-
-__all__ = ("LangGraphs",)

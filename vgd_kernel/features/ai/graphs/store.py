@@ -68,6 +68,3 @@ class StateStore(InMemoryStore):
             else:
                 self._ctx.state[name] = record
         return list(changes)
-
-
-__all__ = ("StateStore",)

@@ -306,6 +306,3 @@ def _resuming(answers: dict[str, Any]) -> Any:
 
     resume = {id: answer for id, answer in answers.items() if id != PAUSE}
     return Command(resume=resume) if resume else None
-
-
-__all__ = ("MOST_BYTES", "MOST_RESTARTS", "Threads", "config_of")

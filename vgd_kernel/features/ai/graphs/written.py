@@ -226,6 +226,3 @@ def _calls_interrupt(graph: Pregel[Any, Any, Any, Any]) -> bool:
                 if code is not None and "interrupt" in code.co_names:
                     return True
     return any(_calls_interrupt(inner) for _, inner in graph.get_subgraphs())  # type: ignore[arg-type]  # they are Pregels
-
-
-__all__ = ("PAUSE", "WrittenProgram", "load_graph")

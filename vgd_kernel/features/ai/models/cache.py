@@ -44,6 +44,3 @@ class AnswerCache:
             self._replies.move_to_end(key)
             if len(self._replies) > MOST_ANSWERS:
                 self._replies.popitem(last=False)
-
-
-__all__ = ("AnswerCache", "cache_key")

@@ -375,6 +375,3 @@ def _is_worth_repeating(reply: Reply, schema: Mapping[str, Any] | None) -> bool:
         return False
     is_empty = not reply.text and "tool_calls" not in reply.turn
     return not (reply.malformed or reply.is_truncated or is_empty)
-
-
-__all__ = ("Client",)

@@ -100,6 +100,3 @@ class Connection:
 def present(**values: Any) -> dict[str, Any]:
     """Return the values that are not None."""
     return {name: value for name, value in values.items() if value is not None}
-
-
-__all__ = ("Connection", "Functions", "present")

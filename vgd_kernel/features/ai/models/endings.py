@@ -52,6 +52,3 @@ def check_ending(settings: ModelSettings, message: Any, endings: Collection[str]
     if is_expected and not endings:
         raise failures.broke_off(settings)
     return bool(unfinished)
-
-
-__all__ = ("check_ending", "ending_of")

@@ -72,6 +72,3 @@ def _merge(whole: dict[str, Any], part: Mapping[str, Any]) -> None:
                     before.append(item)
         elif value is not None:
             whole[name] = value
-
-
-__all__ = ("DELTAS", "EXTRAS", "extras_of", "join_extras", "restore_extras")

@@ -231,20 +231,3 @@ def detail(error: BaseException, settings: ModelSettings) -> str:
     for secret in filter(None, (settings.key, settings.aws_secret, *settings.headers.values())):
         text = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", SHOWN, text)
     return text
-
-
-__all__ = (
-    "TRANSIENT",
-    "StatusError",
-    "back_off_s",
-    "broke_off",
-    "declined",
-    "detail",
-    "explain",
-    "filtered",
-    "ignores_tools",
-    "is_bad_request",
-    "prompt_cut",
-    "retry_after_s",
-    "timed_out",
-)

@@ -132,6 +132,3 @@ class Parameters:
             if name not in self.required and (match := re.search(rf"\b({pattern})\b", error, re.I))
         ]
         return min(mentions)[1] if mentions else ""
-
-
-__all__ = ("Parameters",)

@@ -46,6 +46,3 @@ def cost_of(
         return float(genai_prices.calc_price(usage, model, provider_id=provider).total_price)
     except (ImportError, LookupError, ValueError):
         return None
-
-
-__all__ = ("cost_of",)

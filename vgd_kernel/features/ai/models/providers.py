@@ -6,12 +6,8 @@ import re
 from dataclasses import replace
 from urllib.parse import urlsplit
 
-from vgd_kernel.features.ai.chat_models import (
-    NEED_KEY,
-    SUPPORTED_BY,
-    ModelSettings,
-    default_url,
-)
+from vgd_kernel.features.ai.chat_models import SUPPORTED_BY, ModelSettings, default_url
+from vgd_kernel.features.ai.flow_checks import NEED_KEY
 from vgd_kernel.model.errors import FlowError
 
 CONNECT_S = 10.0
@@ -100,6 +96,3 @@ def _base_url(url: str, settings: ModelSettings) -> str:
     if settings.provider in ("bedrock", "other"):
         return url
     return url.removesuffix("/chat/completions") if parts.path else f"{url}/v1"
-
-
-__all__ = ("CONNECT_S", "NO_KEY", "completed", "is_compatible")

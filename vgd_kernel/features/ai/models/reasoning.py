@@ -51,6 +51,3 @@ def reasoning_of(message: Any) -> str:
         if isinstance(text := fields.get(name), str) and text:
             return text
     return "".join(block.get("reasoning") or "" for block in message.content_blocks)
-
-
-__all__ = ("ThinkFilter", "reasoning_of", "split_thinking")

@@ -86,6 +86,3 @@ def _list_models(settings: ModelSettings) -> list[str]:
                 f"{settings.url} returned no models. Check the URL, or type the model name."
             ) from None
         raise FlowError(str(failure)) from None
-
-
-__all__ = ("Models",)

@@ -63,6 +63,3 @@ def check_budgets(ctx: Context, budgets: Iterable[Budget]) -> None:
             f"The flow's budget is exhausted: its models have {seen} "
             f"{_PERIODS[budget.period][1]}. Increase the budget in the chat model{wait}."
         )
-
-
-__all__ = ("check_budgets", "spend", "spending")

@@ -161,6 +161,3 @@ def _tool_calls(whole: Any, *, is_truncated: bool) -> tuple[list[dict[str, Any]]
 def _estimate(*contents: Any) -> int:
     texts = (text for content in contents for text in texts_of(content))
     return -(-sum(map(len, texts)) // CHARACTERS_PER_TOKEN)
-
-
-__all__ = ("Request",)

@@ -84,6 +84,3 @@ def _move_images(turns: list[Turn]) -> Iterator[Turn]:
             yield turn
         if moved:
             yield {"role": "user", "content": moved}
-
-
-__all__ = ("author_of", "last_question", "outgoing", "texts_of")

@@ -164,6 +164,3 @@ def _refuse(steps: Sequence[Json], *, is_live: bool) -> None:
             "The responses did not reach a chat out node, so a test cannot check them. Add one "
             "and chat again, or save the case with the recorded answers."
         )
-
-
-__all__ = ("Steps", "case_of")

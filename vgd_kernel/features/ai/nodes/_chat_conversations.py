@@ -442,6 +442,3 @@ class Answering:
             ),
         )
         self._ctx.cancel(self.turn.id)
-
-
-__all__ = ("Conversations", "StoreError")

@@ -259,6 +259,3 @@ def _check_image(url: str) -> None:
         data = b""
     if not data.startswith(_SIGNATURES):
         raise FlowError("The image cannot be read. Use a PNG, JPEG, GIF or WebP file.")
-
-
-__all__ = ("DOING", "IMAGE_BYTES", "MOST_TURNS", "OF_OWNER", "READING", "ChatDesk")

@@ -191,6 +191,3 @@ def _question(body: bytes) -> tuple[str, dict[str, Any]]:
 def _json(status: int, value: Any) -> Answer:
     again = {"retry-after": "60"} if status in (429, 503) else {}
     return status, {"content-type": "application/json", **again}, json.dumps(value).encode()
-
-
-__all__ = ("PER_MINUTE_OF_ALL", "PER_MINUTE_OF_ONE", "ChatPage")

@@ -161,6 +161,3 @@ def _attach(connection: sqlite3.Connection, table: str, turn: str, data: str) ->
         f"OVER (ORDER BY rowid DESC) AS total FROM {table}) WHERE total > ?)",
         (MOST_IMAGE_BYTES,),
     )
-
-
-__all__ = ("MOST_IMAGE_BYTES", "MOST_OF_VISITORS", "ChatStore")

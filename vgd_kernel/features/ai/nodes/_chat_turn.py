@@ -192,14 +192,3 @@ def answer_text(payload: Any) -> str:
         return ""
     text = detail_text(payload, MOST_ANSWER_CHARACTERS)
     return text if isinstance(payload, (str, int, float)) else f"```json\n{text}\n```"
-
-
-__all__ = (
-    "MOST_ANSWER_CHARACTERS",
-    "ChatTurn",
-    "Json",
-    "State",
-    "answer_text",
-    "chat_message",
-    "detail_text",
-)

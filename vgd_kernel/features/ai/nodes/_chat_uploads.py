@@ -96,6 +96,3 @@ def passages_of(documents: Iterable[tuple[str, list[Json] | None]]) -> list[Json
             "Attach a shorter document."
         )
     return passages
-
-
-__all__ = ("DOCUMENT_BYTES", "Uploads", "passages_of")

@@ -119,6 +119,3 @@ class CompletionRequest(BaseModel):
         if "max_completion_tokens" in asked:
             asked["max_tokens"] = asked.pop("max_completion_tokens")
         return read_overrides(asked)
-
-
-__all__ = ("CompletionRequest",)

@@ -308,6 +308,3 @@ async def _start(send: Any, status: int, headers: Json) -> None:
 async def _respond(send: Any, status: int, body: Any, headers: Json | None = None) -> None:
     await _start(send, status, {"content-type": "application/json", **(headers or {})})
     await send({"type": "http.response.body", "body": json.dumps(body).encode()})
-
-
-__all__ = ("serve_completions",)

@@ -106,6 +106,3 @@ class Exchange:
         report(ctx, msg, Usage(**self.usage), reply)
         pieces.add(msg["usage"], "usage")
         return pieces.end(msg)
-
-
-__all__ = ("Exchange",)

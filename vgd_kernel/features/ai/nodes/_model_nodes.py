@@ -107,16 +107,3 @@ def replace_question(msg: Message, answer: Any) -> None:
     for name in ("system", "images", ATTACHED, "history", "reset", "truncated"):
         msg.pop(name, None)
     msg["payload"] = answer
-
-
-__all__ = (
-    "handler",
-    "in_order_field",
-    "is_whole",
-    "memory_field",
-    "model_field",
-    "replace_question",
-    "report",
-    "stream_field",
-    "system_field",
-)

@@ -86,6 +86,3 @@ def serve_questions(
 
 def _reply(response: HttpResponse, status: int, body: Any, *headers: tuple[str, str]) -> None:
     response.answer(status, (*_JSON, *headers), json.dumps(body).encode())
-
-
-__all__ = ("serve_questions", "url_field")

@@ -160,6 +160,3 @@ def _as_words(turn: Turn) -> Turn:
     blocks = ({"text": block} if isinstance(block, str) else block for block in turn["content"])
     texts = ("[image]" if "image_url" in block else block.get("text") for block in blocks)
     return {**turn, "content": "\n".join(filter(None, texts))}
-
-
-__all__ = ("History", "Sessions", "session_of")

@@ -288,6 +288,3 @@ def _is_type(annotation: ast.expr | None) -> bool:
         case ast.Tuple(items):
             return all(map(_is_type, items))
     return False
-
-
-__all__ = ("Signature", "declared", "signature_of")

@@ -65,6 +65,3 @@ async def ask_for_object(
         f"{ATTEMPTS} attempts. Improve the field descriptions, or choose a more capable model.",
         code="no-json",
     )
-
-
-__all__ = ("ask_for_json", "ask_for_object")

@@ -60,6 +60,3 @@ def _as_image(value: Any) -> Any:
     if hasattr(type(value), "_repr_png_"):  # Pillow
         value = value._repr_png_()
     return value if _image_type(value) else None
-
-
-__all__ = ("split_images",)

@@ -117,6 +117,3 @@ def _image_url(image: Any) -> str:
     if is_url:
         return str(image)
     return f"data:image/{_image_type(image)};base64,{base64.b64encode(image).decode()}"
-
-
-__all__ = ("as_text", "is_untrusted", "question_turn", "sources_of", "system_turns")

@@ -82,6 +82,3 @@ class AskAPerson(NodeWithCredentials):
             await people.ask(msg, render(msg), choices=choices, details=details)
 
         return receive
-
-
-__all__ = ("AskAPerson",)

@@ -142,6 +142,3 @@ class ChatIn(NodeWithCredentials):
         else:
             chat.url = f"{server.scheme}://localhost:{server.port}{server.root}{path}"
             ctx.status("green", "dot", f"page on port {server.port}")
-
-
-__all__ = ("ChatIn",)

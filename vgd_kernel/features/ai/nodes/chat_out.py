@@ -63,6 +63,3 @@ class ChatOut(Node):
             await chat.finish(turn, ctx.id, msg)
 
         return receive
-
-
-__all__ = ("ChatOut",)

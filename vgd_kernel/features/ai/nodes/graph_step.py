@@ -41,6 +41,3 @@ class GraphStep(Node):
                 graph.report(self.step, self.port, msg)
 
         return receive
-
-
-__all__ = ("GraphStep",)

@@ -155,6 +155,3 @@ class LangGraph(NodeWithCredentials):
             ctx, self.url, self._credentials["token"], lambda question: question.graph == ctx.id
         )
         return receive
-
-
-__all__ = ("LangGraph",)

@@ -281,6 +281,3 @@ def _data_url(file: Path, noun: str = "image") -> str:
         ) from None
     kind = mimetypes.guess_type(file)[0] or f"image/{file.suffix[1:].lower()}"
     return f"data:{kind};base64,{base64.b64encode(data).decode()}"
-
-
-__all__ = ("Chat", "ChatReply")

@@ -61,6 +61,3 @@ class ChatWidget(anywidget.AnyWidget):  # type: ignore[misc]  # the base class c
                 self._post(content, [_built(_ASSETS[name]).read_bytes()])
             case {"kind": "ask"}:
                 asyncio.run_coroutine_threadsafe(answer(), engine_loop().loop)
-
-
-__all__ = ("ChatWidget",)

@@ -136,6 +136,3 @@ def _exits(flow: BaseFlow, graph: Entry, step: Entry) -> list[NodeRef]:
         for port, targets in enumerate(entry.get("wires", ()))
         if steps.isdisjoint(targets)
     ]
-
-
-__all__ = ("ANSWERING", "PREPARING", "chat_in_of", "chat_of")

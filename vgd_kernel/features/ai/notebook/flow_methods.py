@@ -128,6 +128,3 @@ def _refuse_unknown(cls: type[Node], fields: Mapping[str, Any], secrets: list[st
         if name not in (*known, *DOCUMENT_FIELDS, "credentials", "info")
     ):
         raise NodeConfigError(problems)
-
-
-__all__ = ("FlowAI",)

@@ -107,6 +107,3 @@ def _is_literal(value: object) -> bool:
     except NoLiteralError:
         return False
     return True
-
-
-__all__ = ("graph_fields", "is_graph")

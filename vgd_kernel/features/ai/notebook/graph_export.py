@@ -83,6 +83,3 @@ def _blocking_too(action: Action) -> RunnableLambda[Any, Any]:
             return thread.submit(lambda: asyncio.run(run(state))).result()
 
     return RunnableLambda(block, run)
-
-
-__all__ = ("export_graph",)

@@ -52,6 +52,3 @@ class Threads(BaseRun):
     def forget(self, thread: str, node: str = "") -> None:
         """Delete a thread that is not running, with its checkpoints and questions."""
         self._inquire("graph.forget", thread=thread, node=node)
-
-
-__all__ = ("Threads",)

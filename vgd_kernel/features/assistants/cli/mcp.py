@@ -71,6 +71,3 @@ def run(arguments: argparse.Namespace) -> int:
     with contextlib.chdir(arguments.folder):
         PlatformServer(connect, is_read_only=arguments.read_only).run()
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "REGISTERING", "add_arguments", "run")

@@ -9,9 +9,10 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.app import check_flow, runtime_services, secret_store, start_run
+from vgd_kernel.app import check_flow, secret_store, start_run
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.assistants import observations
 from vgd_kernel.features.assistants.conversation import AGENT, ANSWER, Conversation
 from vgd_kernel.features.assistants.draft import Draft
@@ -152,6 +153,3 @@ async def consult(
     finally:
         calls.stop()
         await run.stop()
-
-
-__all__ = ("consult", "draft_of", "observe")

@@ -120,6 +120,3 @@ def attach(desk: Desk) -> None:
     desk.questions.add({f"assistant.{name}": getattr(backend, name) for name in names})
     if desk.flow._proposal is not None:
         desk.post({"kind": "proposal", "id": desk.flow._proposal._id})
-
-
-__all__ = ("attach",)

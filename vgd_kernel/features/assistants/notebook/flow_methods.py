@@ -72,6 +72,3 @@ class FlowAssistant(BaseFlow):
         self._proposal = proposal
         if self._desk is not None:
             self._desk.post({"kind": "proposal", "id": proposal._id if proposal else ""})
-
-
-__all__ = ("FlowAssistant",)

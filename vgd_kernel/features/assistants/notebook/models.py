@@ -58,6 +58,3 @@ def _entry(fields: Mapping[str, Any]) -> Entry:
     if key := entry.pop("key", ""):
         entry["credentials"] = {"key": key}
     return entry
-
-
-__all__ = ("available_models", "model_entries")

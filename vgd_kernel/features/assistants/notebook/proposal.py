@@ -92,6 +92,3 @@ class Proposal:
             return {"text/plain": repr(self)}
         data, metadata = self._flow._repr_mimebundle_()
         return data | {"text/plain": repr(self)}, metadata
-
-
-__all__ = ("Proposal",)

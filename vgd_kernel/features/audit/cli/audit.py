@@ -168,6 +168,3 @@ def _differences(change: Change) -> list[str]:
         f"{name}: {f'{text(before, name)} -> ' if before else ''}{text(after, name)}"
         for name in before | after
     ]
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -100,6 +100,3 @@ def print_summary(summary: Summary, text: str, *, as_json: bool) -> None:
         say(f"vgd: note: {warning}", error=True)
     files = f"{summary.files:,} file{'s' * (summary.files != 1)}"
     say(f"{text} ({files}, {size_text(summary.size_bytes)}, {summary.seconds:.1f} s)")
-
-
-__all__ = ("needed_hub", "places_of", "print_summary", "typed_passphrase", "working")

@@ -291,6 +291,3 @@ def _say_when(due: float | None, subject: str, arguments: argparse.Namespace) ->
         staying = f"the newest {arguments.keep}" if arguments.keep else "all archives"
         say(f"{subject} at {arguments.schedule!r}, next on {moment}, and keeps {staying}.")
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

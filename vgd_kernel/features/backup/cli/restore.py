@@ -244,6 +244,3 @@ def _as_space(archive: Archive, folder: Path, arguments: argparse.Namespace) -> 
     for name in (KNOWN, RUNNING):  # its jobs go on with the hub, although nobody opens it
         write_names(hub.spaces / name, {*read_names(hub.spaces / name), arguments.space})
     return summary
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

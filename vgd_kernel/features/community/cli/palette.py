@@ -200,6 +200,3 @@ def _row(package: Json) -> Json:
     short = text if len(text) <= _DESCRIPTION_LENGTH else f"{text[: _DESCRIPTION_LENGTH - 1]}…"
     description = package.get("problem") or short
     return {**package, "needs": ", ".join(package["needs"]), "description": description}
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "confirm", "run")

@@ -32,6 +32,3 @@ def _answer(question: str, arguments: Mapping[str, Any], *, in_space: bool) -> d
     if question == "list":
         answer["hasSpace"] = bool(whole_environment().get("VGD_HUB_SERVICE"))
     return answer
-
-
-__all__ = ("attach",)

@@ -11,6 +11,3 @@ class PackageError(FlowError):
 
 class InstallCancelledError(PackageError):
     """A person cancelled an installation."""
-
-
-__all__ = ("InstallCancelledError", "PackageError")

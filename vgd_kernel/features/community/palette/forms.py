@@ -165,6 +165,3 @@ def _type(file: Path) -> str:
 
 def _text(file: Path) -> str:
     return file.read_text("utf-8-sig", errors="replace")
-
-
-__all__ = ("EDITOR", "OriginalForms")

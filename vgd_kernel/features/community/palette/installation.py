@@ -113,6 +113,3 @@ class Installation:
             if not isinstance(error, VgdError):
                 logger.exception("Failed to install %s", self._packages)
             self._errors.append(str(error) or type(error).__name__)
-
-
-__all__ = ("Installation",)

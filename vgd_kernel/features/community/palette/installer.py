@@ -270,6 +270,3 @@ def _take_in_peers(staging: Path, name: str) -> None:
         if peer != name and not has_nodes and not place.exists():
             place.parent.mkdir(parents=True, exist_ok=True)
             (modules / peer).rename(place)
-
-
-__all__ = ("INSTALL_LIMIT_S", "Installer", "Progress")

@@ -33,6 +33,3 @@ class Installers:
         candidates = (self.default, *self._in_order)
         having = (i for i in candidates if any(p["name"] == name for p in i.installed()))
         return next(having, self.default)
-
-
-__all__ = ("Installers",)

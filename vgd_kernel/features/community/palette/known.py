@@ -63,6 +63,3 @@ def named_libraries(entries: Iterable[Mapping[str, Any]]) -> list[str]:
     matches = (_PACKAGE.match(str(library.get("module", ""))) for library in libraries)
     names = dict.fromkeys(match[1] for match in matches if match)
     return [name for name in names if name not in _OF_NODEJS.split()]
-
-
-__all__ = ("named_libraries", "needed_packages")

@@ -168,6 +168,3 @@ def _well_known(text: str) -> Sequence[tuple[str, Sequence[str]]]:
         for name, types in PACKAGES.items()
         if all(word in " ".join((name, *types)).lower() for word in words)
     ][:MOST_PACKAGES]
-
-
-__all__ = ("MOST_PACKAGES", "NO_SEARCH", "NO_WEEKLY_USE", "Lookup", "checked")

@@ -176,6 +176,3 @@ class PaletteManager:
                 "install again."
             )
         return self.installation
-
-
-__all__ = ("PaletteManager",)

@@ -93,6 +93,3 @@ def _needs(manifest: Mapping[str, Any]) -> Iterator[str]:
 def _text(value: Any, longest: int = LONGEST_TEXT) -> str:
     text = " ".join(value.split()) if isinstance(value, str) else ""
     return text if len(text) <= longest else f"{text[:longest]}…"
-
-
-__all__ = ("describe", "has_nodes", "install_scripts", "names_in", "table")

@@ -206,6 +206,3 @@ def explain(log: Sequence[str]) -> str:
             + "\n".join(causes)
         ).rstrip()
     return "npm failed:\n" + "\n".join(lines[:LOG_LINES])
-
-
-__all__ = ("UNREACHABLE", "Cancellation", "Npm", "explain", "find_npm")

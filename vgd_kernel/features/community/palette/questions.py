@@ -7,5 +7,3 @@ READING = ("details", "form", "form-file", "list", "progress", "search")
 
 CHANGING = ("add", "add-editor", "cancel", "remove")
 """Questions that need the permission ``palette:change``."""
-
-__all__ = ("CHANGING", "READING")

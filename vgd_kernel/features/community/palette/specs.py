@@ -91,6 +91,3 @@ def not_allowed(package: str, patterns: Sequence[str]) -> PackageError:
 def _versions_allowed(name: str, patterns: Sequence[str]) -> list[str]:
     parts = [(pattern[:1], *pattern[1:].partition("@")) for pattern in patterns]
     return [versions for first, rest, _, versions in parts if fnmatchcase(name, first + rest)]
-
-
-__all__ = ("LONGEST_SPEC", "PackageSpec", "as_allowed", "is_allowed", "not_allowed", "parse_spec")

@@ -176,6 +176,3 @@ def _date(time_s: float) -> str:
 
 def _say(arguments: argparse.Namespace, data: dict[str, str | int], text: str) -> None:
     print(json.dumps(data) if arguments.json else text)
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -153,6 +153,3 @@ def run(arguments: argparse.Namespace) -> int:
             **origin,
         )
         return report(client, deployment, arguments)
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

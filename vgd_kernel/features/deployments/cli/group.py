@@ -96,6 +96,3 @@ def read_device_values(file: Path | None) -> dict[str, Any] | None:
     if not isinstance(values, dict):
         raise FlowError(f"{file} does not contain an object. {expected}")
     return values
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "read_device_values", "run")

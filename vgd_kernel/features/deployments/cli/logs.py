@@ -65,6 +65,3 @@ def _format(line: dict[str, Any]) -> str:
     if line["kind"] == "debug":
         return f"{moment}{node} {to_line(from_jsonable(line['value']))}"
     return f"{moment} {line['level']}{node} {line['text']}"
-
-
-__all__ = ("FOLLOW_S", "HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -88,6 +88,3 @@ def _agrees(target: str) -> bool:
         return input(f"Promote to {target}? [y/N] ").strip().lower() in ("y", "yes")
     except EOFError:
         return False
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

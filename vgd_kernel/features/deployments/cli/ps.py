@@ -55,6 +55,3 @@ def _parts(deployment: dict[str, Any]) -> Iterator[dict[str, Any]]:
 def _row(copy: dict[str, Any]) -> dict[str, Any]:
     number = f" #{copy['replica']}" if copy["replica"] else ""
     return {**copy, "name": f"  {copy['name']}{number}", "revision": copy["running"]}
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

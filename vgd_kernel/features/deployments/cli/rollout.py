@@ -227,18 +227,3 @@ def _print_history(history: dict[str, Any], as_json: bool) -> None:
     say(f"\nThe last {history['figures']['days']:g} days")
     for name, text in figure_texts(history["figures"]).items():
         say(f"  {name:<20} {text}")
-
-
-__all__ = (
-    "HELP",
-    "NAME",
-    "PERMISSION",
-    "add_arguments",
-    "add_plan",
-    "explain_timeout",
-    "plan_of",
-    "print_deployment",
-    "report",
-    "run",
-    "runs_on_group",
-)

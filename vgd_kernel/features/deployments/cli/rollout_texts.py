@@ -71,6 +71,3 @@ def promotion_lines(promotion: Json) -> Iterator[str]:
     source, target = (promotion["placement"][side] or "anywhere" for side in ("source", "target"))
     yield f"  placement: {target}" + (f" (tested: {source})" if source != target else "")
     yield from (f"! {obstacle}" for obstacle in promotion["obstacles"])
-
-
-__all__ = ("figure_texts", "follow", "percent", "promotion_lines")

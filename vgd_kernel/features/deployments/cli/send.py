@@ -47,6 +47,3 @@ def run(arguments: argparse.Namespace) -> int:
     else:
         say(f'Sent the message to node "{node}". See the output with `vgd logs {arguments.name}`.')
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -32,6 +32,3 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.wait > 0:
         explain_timeout(deployment, arguments.wait)
     return int(shown(deployment)["state"] in ("degraded", "failed"))
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -30,6 +30,3 @@ def run(arguments: argparse.Namespace) -> int:
             found = {**found, "state": "removed"}
     print_rows([found], ("name", "revision", "state"), as_json=arguments.json)
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

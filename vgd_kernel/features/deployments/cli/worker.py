@@ -206,7 +206,8 @@ def _work(
         part.launch(home, restart)  # it may start another version, so the slow imports follow
 
     from vgd_kernel.app import deployment_services
-    from vgd_kernel.features.deployments.worker.worker import WorkerOptions, serve
+    from vgd_kernel.features.deployments.worker.worker import serve
+    from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
     from vgd_kernel.features.edge.tables.table_file import TableFile
     from vgd_kernel.model.registry import installed
 
@@ -324,6 +325,3 @@ def _amount(key: str, text: str) -> float:
         raise FlowError(
             f"The resource {key} must be a number, such as 2, but got {text!r}."
         ) from None
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

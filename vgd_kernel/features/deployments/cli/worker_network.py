@@ -66,6 +66,3 @@ def with_network(
         mesh=mesh,
         has_task_cluster=bool(cluster.tasks),
     )
-
-
-__all__ = ("proxy_of", "with_network")

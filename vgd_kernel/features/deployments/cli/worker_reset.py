@@ -46,6 +46,3 @@ def reset(arguments: argparse.Namespace, workers: Path) -> int:
     )
     say(json.dumps({"name": identity.name, "archive": archive}) if arguments.json else text)
     return 0
-
-
-__all__ = ("reset",)

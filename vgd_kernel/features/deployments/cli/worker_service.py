@@ -151,6 +151,3 @@ def _variables(*, is_own: bool) -> dict[str, str]:
         elif name.startswith("VGD_") or name in names:
             variables[name] = value
     return variables
-
-
-__all__ = ("install", "uninstall")

@@ -96,6 +96,3 @@ def _when(time_s: float) -> str:
     span = format_duration(abs(time.time() - time_s))
     moment = local_time(time_s)
     return f"{moment} (in {span})" if time_s > time.time() else f"{moment} ({span} ago)"
-
-
-__all__ = ("status",)

@@ -56,6 +56,3 @@ def _carry_out(step: Step, cluster: Cluster, controller: Controller) -> None:
             controller.post(Drain(address))
         case End(address):
             cluster.end(controller.machine.workers[address])
-
-
-__all__ = ("adapt",)

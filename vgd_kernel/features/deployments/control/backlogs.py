@@ -394,5 +394,3 @@ _TEXTS: dict[str, Callable[[int, str], str]] = {
         f"{_stranded(count, worker)}. If it is permanently gone, stop and start the deployment"
     ),
 }
-
-__all__ = ("BacklogBook",)

@@ -279,6 +279,3 @@ def check_placing(flow: list[Entry], placement: Placement, replicas: Mapping[str
         check_copies(part.entries, copies)
         total += copies
     return total
-
-
-__all__ = ("Catalogue", "Known", "check_placing", "shape")

@@ -84,6 +84,3 @@ def conflicts(name: str, clients: Mapping[str, Iterable[MqttClient]]) -> list[st
                 "each its own broker node and client ID, or leave the client ID empty."
             )
     return warnings
-
-
-__all__ = ("MqttClient", "clients_of", "conflicts", "names_client")

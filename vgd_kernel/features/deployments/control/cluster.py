@@ -11,11 +11,11 @@ from vgd_kernel.features.deployments.control.dashboard import PAGE, has_bokeh
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
 from vgd_kernel.features.deployments.control.mesh_directory import leading
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.directory import DaskDirectory, OnCards, Sightings
-from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.uplinks import Uplinks
@@ -228,6 +228,3 @@ class DaskCluster:
         """See `Cluster`."""
         if self._embedded is not None:
             await self._embedded.close()
-
-
-__all__ = ("Cluster", "DaskCluster")

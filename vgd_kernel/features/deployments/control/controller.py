@@ -64,10 +64,10 @@ from vgd_kernel.features.deployments.vitals import Vitals, keep_beating
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.card import RESTART, WorkerCard
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store
-from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.process import describe_exit
 from vgd_kernel.system.signals import KILL
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
@@ -532,6 +532,3 @@ def _cause(link: Link, exit_code: int | None) -> Cause:
     if exit_code is None:
         return "unknown"
     return "stopped" if -exit_code in (0, signal.SIGTERM, KILL) else "crash"
-
-
-__all__ = ("Controller",)

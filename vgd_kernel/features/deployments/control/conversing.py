@@ -231,6 +231,3 @@ async def _ask_for_data(copies: Mapping[str, Link], question: str, args: Json) -
     copy = max(answers, key=newest)
     worker = copies[copy].card.name
     return {**answers[copy], "note": f'This is one of {len(answers)} replicas, on "{worker}".'}
-
-
-__all__ = ("Conversations",)

@@ -67,6 +67,3 @@ def _import_pages() -> Any:
 
     logging.getLogger("bokeh").setLevel(logging.ERROR)  # it tells of each page that is opened
     return connect
-
-
-__all__ = ("PAGE", "Dashboard", "has_bokeh")

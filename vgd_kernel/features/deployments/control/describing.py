@@ -186,12 +186,3 @@ def _state(phase: Phase) -> str:
     if phase == "missing":
         return "waiting"
     return "starting" if phase in ("settling", "updating") else phase
-
-
-__all__ = (
-    "describe_deployment",
-    "describe_devices",
-    "describe_worker",
-    "state_frame",
-    "with_stopped_waves",
-)

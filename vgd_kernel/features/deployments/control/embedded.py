@@ -23,11 +23,12 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.features.deployments.announcing import await_card
 from vgd_kernel.features.deployments.control.dashboard import Dashboard
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER, ClusterSettings
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.system.files import read_json_object, write_whole
-from vgd_kernel.system.http import LOOPBACK, is_loopback
+from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.process import Process, last_lines, runs, start
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.signals import KILL, send_signal
@@ -375,6 +376,3 @@ class EmbeddedCluster:
 
 def _name(number: int) -> str:
     return f"local-{number}"
-
-
-__all__ = ("EmbeddedCluster",)

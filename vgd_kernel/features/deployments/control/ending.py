@@ -8,8 +8,8 @@ import time
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.card import RESTART, WorkerCard
-from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.process import runs
 
 REFUSAL_LIMIT_S = 1.0
@@ -74,6 +74,3 @@ def _ends_within(process: psutil.Process, limit_s: float) -> bool:
             return False
         time.sleep(0.01)
     return True
-
-
-__all__ = ("GRACE_S", "REFUSAL_LIMIT_S", "has_ended")

@@ -44,6 +44,3 @@ def why_unfit(
     ask = Ask(id, "", placement.labels, placement.resources, modules=copy.part.modules)
     seats = free_seats({card.address: card}, {card.address: modules}, (), others)
     return plan([ask], seats, {}).waiting.get(id, "")
-
-
-__all__ = ("OFFLINE", "STOPS_LATER", "enroll", "why_unfit")

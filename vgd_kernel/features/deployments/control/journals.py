@@ -153,6 +153,3 @@ class JournalBook:
                 await asyncio.to_thread(
                     self._store[JournalTable].append, name, records, cursor, size=self._size
                 )
-
-
-__all__ = ("WRITE_EVERY_S", "Journal", "JournalBook")

@@ -14,10 +14,11 @@ import sqlite3
 from collections.abc import Awaitable, Callable
 from typing import Any, Protocol, TypeVar
 
-from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S, boot_clock
+from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.interrupts import STOP_GRACE_S
+from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.tasks import cancel_and_wait
 
 LOOK_S = 0.1
@@ -155,6 +156,3 @@ class Leading:
     def _announce(self) -> None:
         changed, self._changed = self._changed, asyncio.Event()
         changed.set()
-
-
-__all__ = ("Lead", "Leading")

@@ -108,6 +108,3 @@ async def watch_legacy(link: Link, controller: Controller, store: Store) -> None
             except VgdError as error:  # it has stopped meanwhile, or the worker is busy
                 logger.debug("the status of %s: %s", copy.id, error)
         await asyncio.sleep(LOOK_EVERY_S)
-
-
-__all__ = ("judge", "left_out", "watch_legacy", "with_faults")

@@ -817,6 +817,3 @@ class PlacementMachine:
                 assert not copy.address or copy.part is not None, place
                 if copy.device and copy.address:
                     assert self.workers[copy.address].name == copy.device, place
-
-
-__all__ = ("LOSSES_ALLOWED", "LOSSES_WITHIN_S", "PlacementMachine")

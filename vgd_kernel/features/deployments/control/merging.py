@@ -123,6 +123,3 @@ def _sum_metrics(nodes: list[Json]) -> Json:
         for port in zip(*(node["ports"] for node in nodes), strict=False)
     ]
     return {**summed, **longest, "ports": ports}
-
-
-__all__ = ("MOST_COPIES", "Merger")

@@ -113,6 +113,3 @@ async def leading(
     finally:
         await tasks.close()
         await mesh.close()
-
-
-__all__ = ("MeshDirectory", "leading")

@@ -308,6 +308,3 @@ class Orders:
         if stopping is not None:
             await asyncio.wait((stopping,))
         await self._states.drain()
-
-
-__all__ = ("Orders",)

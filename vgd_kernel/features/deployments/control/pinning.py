@@ -129,6 +129,3 @@ def why_pinned(worker: str) -> str:
 def _has(card: WorkerCard, placement: Placement) -> bool:
     amounts = placement.resources.items()
     return card.matches(placement.labels) and all(card.resources.get(k, 0) >= v for k, v in amounts)
-
-
-__all__ = ("Pinning", "why_pinned")

@@ -22,6 +22,3 @@ def prepare(item: Item, copy: Copy, address: str, kind: DeployKind) -> list[Effe
         return []
     copy.preparing, copy.progress = (address, revision), f"revision {revision} is {BUILDING}"
     return [PrepareOn(address, copy.id, revision, kind), Show(item.name, "")]
-
-
-__all__ = ("prepare",)

@@ -135,6 +135,3 @@ class Scaler:
         if is_calm and len(working) > self._least:
             return Empty(max(working, key=lambda reading: reading.name).address)
         return None
-
-
-__all__ = ("Empty", "End", "Grow", "Reading", "Relieve", "Scaler", "Step")

@@ -98,6 +98,3 @@ def why_refused(copy: Copy, rejected: Mapping[str, Rejected]) -> str:
     labels = copy.part.placement.labels if copy.part else {}
     reasons = (each.why for each in rejected.values() if each.card.matches(labels))
     return next((f". A suitable worker was rejected: {reason}" for reason in reasons), "")
-
-
-__all__ = ("awaits_image", "free_seats", "may_stay", "why_busy", "why_missing", "why_refused")

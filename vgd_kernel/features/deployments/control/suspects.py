@@ -210,6 +210,3 @@ class Suspects:
 
 def _with(times: list[float], now: float) -> list[float]:
     return [*(time for time in times if time > now - MEMORY_S), now]
-
-
-__all__ = ("MEMORY_S", "Suspects", "Verdict")

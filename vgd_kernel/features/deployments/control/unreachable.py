@@ -62,6 +62,3 @@ class Unreachable:
             f"Worker {card.name} has joined, but the server cannot connect to it at "
             f"{card.address}. {remedy}"
         )
-
-
-__all__ = ("Unreachable",)

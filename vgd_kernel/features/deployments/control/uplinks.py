@@ -20,11 +20,11 @@ from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
 from vgd_kernel.features.deployments.uplink.pace import PACES, STANDARD
 from vgd_kernel.model.errors import PeerError, VgdError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.card import DIALS_OUT, WorkerCard
 from vgd_kernel.services.mesh.config import split_address
 from vgd_kernel.services.mesh.connection import Stream, splice
 from vgd_kernel.services.mesh.roster import id_of
-from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
@@ -247,6 +247,3 @@ async def _reaches(card: WorkerCard, identity: Identity) -> bool:
             await writer.start_tls(identity.client_context("worker"))
         return identity.watch(writer)[1] == card.wires_key.encode()
     return False
-
-
-__all__ = ("Device", "Uplinks")

@@ -63,6 +63,3 @@ def _put(queue: asyncio.Queue[Frame], frame: Frame) -> None:
     if queue.full():
         queue.get_nowait()
     queue.put_nowait(frame)
-
-
-__all__ = ("MAX_QUEUED", "REMOVED", "Frame", "Watchers")

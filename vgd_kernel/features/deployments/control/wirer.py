@@ -124,6 +124,3 @@ class Wirer:
     async def close(self) -> None:
         """Tell no more."""
         await self._tasks.close()
-
-
-__all__ = ("Wirer",)

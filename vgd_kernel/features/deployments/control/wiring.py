@@ -96,6 +96,3 @@ def _peer(copy: Copy, workers: Mapping[str, WorkerCard]) -> list[Any] | None:
 def unled(wiring: Json) -> Json:
     """Return a wiring whose messages wait: the other ends must know a sender before it comes."""
     return {**wiring, "out": [{**out, "peers": []} for out in wiring["out"]]}
-
-
-__all__ = ("receivers_of", "unled", "wiring_of")

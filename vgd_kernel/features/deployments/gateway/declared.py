@@ -102,6 +102,3 @@ def _claims(entry: Entry) -> Iterator[tuple[str, Claim]]:
         yield "questions", Claim("http", "POST", f"{prefix(text('url'))}/:id")
     elif type in _DASHBOARDS:
         yield "dashboard", Claim("app", "", prefix(text("path") or _DASHBOARDS[type]))
-
-
-__all__ = ("Route", "declared_routes", "serves_http")

@@ -216,6 +216,3 @@ class Ports:
         if listener is not None:
             self._holders.release(listener.port)
             listener.close()
-
-
-__all__ = ("OWN_PORTS", "GatewayState", "Ports")

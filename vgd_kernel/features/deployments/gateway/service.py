@@ -23,6 +23,7 @@ from vgd_kernel.features.deployments.gateway.declared import Route, declared_rou
 from vgd_kernel.features.deployments.gateway.ports import Ports
 from vgd_kernel.features.deployments.gateway.table import Row, Table, qualified_prefix
 from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.cluster.card import HTTP_TUNNEL
 from vgd_kernel.services.network.answers import Receive, Send
@@ -31,7 +32,7 @@ from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.front import FrontLink
 from vgd_kernel.services.network.http_server import equip, root_of
 from vgd_kernel.services.network.tunnel import Tunnel, UnreachableError, refuse
-from vgd_kernel.system.http import is_loopback, origin_of
+from vgd_kernel.system.http import origin_of
 from vgd_kernel.system.tasks import TaskSet, every
 
 if TYPE_CHECKING:
@@ -560,6 +561,3 @@ def _too_old(link: Link) -> str:
         f"Worker {link.card.name} runs an older release, so its routes are served only on its own "
         "HTTP port (1880 by default). Upgrade the worker to reach them at the server's address."
     )
-
-
-__all__ = ("CHECK_S", "WAIT_S", "Addresses", "Gateway")

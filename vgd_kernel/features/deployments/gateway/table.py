@@ -99,6 +99,3 @@ class Table:
         rows = [row for row in self.rows if row.is_wanted]
         prefixes = (Claim("app", "", qualified_prefix(row.deployment)) for row in rows)
         return list(dict.fromkeys((*(row.route.claim for row in rows), *prefixes)))
-
-
-__all__ = ("Row", "Table", "qualified_prefix")

@@ -481,6 +481,3 @@ def _table(value: Mapping[str, Any], on_cut: Callable[[int, int], None]) -> Any:
     if len(value["data"]) < value["rows"]:
         on_cut(len(value["data"]), value["rows"])
     return pd.DataFrame(value["data"], columns=value["columns"])
-
-
-__all__ = ("BaseDeployment", "restored")

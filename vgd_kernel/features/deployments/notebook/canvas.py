@@ -319,5 +319,3 @@ def attach(desk: Desk) -> None:
 _NOTHING: Mapping[str, Any] = {
     "kind": "state", "where": "kernel", "running": False, "problems": [], "message": ""
 }  # fmt: skip
-
-__all__ = ("Hosting", "attach")

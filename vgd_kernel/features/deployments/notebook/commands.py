@@ -76,6 +76,3 @@ class DeploymentCommands(Commands):
             return
         flow.stop()
         print(f"{arguments.name}: stopped in this kernel")  # noqa: T201 - likewise
-
-
-__all__ = ("DeploymentCommands",)

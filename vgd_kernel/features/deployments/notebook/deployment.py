@@ -29,6 +29,3 @@ class Deployment(ExtendedDeployment):
 def deployments(space: str = "") -> list[Deployment]:
     """Return the server's deployments, or those that you can access in a hub space."""
     return [Deployment(status["name"], space) for status in connect(space=space).deployments()]
-
-
-__all__ = ("Deployment", "deployments")

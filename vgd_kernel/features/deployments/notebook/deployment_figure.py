@@ -98,6 +98,3 @@ def part_name(part: Mapping[str, Any]) -> str:
     if "device" in part:
         return f"{part['name']} on {part['device']}"
     return f"{part['name']} #{part['replica']}" if part["replica"] else str(part["name"])
-
-
-__all__ = ("NOWHERE", "draw", "part_name")

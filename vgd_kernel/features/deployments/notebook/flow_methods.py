@@ -230,6 +230,3 @@ class FlowDeployments(BaseFlow):
         return Deployment(name or self.name, space).promote(
             to, on=on, each=each, replicas=replicas, environment=environment, rollout=rollout
         )
-
-
-__all__ = ("FlowDeployments",)

@@ -119,6 +119,3 @@ def _handle(cls: type[FunctionNode], call: str) -> str:
         lines = [f"value = {'await ' * waits}{call}", "if value is None:", "    return None"]
         lines += ['msg["payload"] = value', "return msg"]
     return "\n    ".join([f"{'async ' * waits}def handle(msg):", *lines])
-
-
-__all__ = ("portable",)

@@ -84,6 +84,3 @@ class Promotion:
 
     def _repr_html_(self) -> str:
         return f"<pre>{escape(repr(self))}</pre>"
-
-
-__all__ = ("History", "Promotion")

@@ -386,6 +386,3 @@ def _check(
 
 def _percent(share: float) -> str:
     return f"{100 * share:,.0f} %" if share >= 1 else f"{100 * share:.3g} %"
-
-
-__all__ = ("OLDER_WORKER", "SERVER_ERRORS", "Behavior")

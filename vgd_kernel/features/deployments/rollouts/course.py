@@ -354,6 +354,3 @@ class Course(BaseModel):
             "note": self.note,
             "checks": [check.model_dump() for check in self.checks],
         }
-
-
-__all__ = ("DRAIN_LIMIT_S", "RECALL_AFTER_S", "START_LIMIT_S", "Course", "Look", "Phase", "Ruling")

@@ -122,6 +122,3 @@ def ends_of(old: list[Entry], new: list[Entry]) -> list[End]:
 
 def _same(one: Entry, other: Mapping[str, object], fields: Iterable[str]) -> bool:
     return all((one.get(field) or "") == (other.get(field) or "") for field in fields)
-
-
-__all__ = ("End", "ends_of")

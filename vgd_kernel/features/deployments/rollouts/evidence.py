@@ -112,6 +112,3 @@ def of_means(excess: float, weight: float, variance: float) -> float:
 def most_events(events: float) -> float:
     """Return how many events may have been expected when so many were seen (99 %, Poisson)."""
     return events + 2.4 * math.sqrt(events) + 4.6
-
-
-__all__ = ("FACTORS", "NO_EVIDENCE", "Tally", "add_events", "most_events", "of_events", "of_means")

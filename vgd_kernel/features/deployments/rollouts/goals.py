@@ -140,6 +140,3 @@ def _goal(id: str, node: Fitness) -> Goal:
         -1 if is_value and node.better == "higher" else 1,
         f"{node.language}:{node.expression}" if is_value else "",
     )
-
-
-__all__ = ("SLOW_SHARE", "Counts", "Goal", "goals_of")

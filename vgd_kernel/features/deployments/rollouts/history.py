@@ -158,6 +158,3 @@ class History:
             "figures": figures(everything, now, days),
             "flows": {name: figures(self.of(name), now, days) for name in sorted(self._outcomes)},
         }
-
-
-__all__ = ("History",)

@@ -332,6 +332,3 @@ def _check(
         evidence=evidence,
         text=f"{goal.name}: {text}",
     )
-
-
-__all__ = ("ALPHA", "MOST_SWING", "Check", "Comparison", "Trial", "Verdict", "health", "over_limit")

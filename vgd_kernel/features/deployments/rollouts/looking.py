@@ -78,6 +78,3 @@ def _trouble(copy: Copy, course: Course, revision: int) -> str:
         return f"{len(copy.losses)} workers were lost while running it"
     problems = left_out(copy) if copy.runs == revision else {}
     return next((text for id, text in problems.items() if id not in course.known_problems), "")
-
-
-__all__ = ("LOSSES_IN_PLACE", "left_out", "look_at", "split_of")

@@ -173,6 +173,3 @@ class Latency(BaseModel):
             own = score(slow, ((1 - share) * old_count, old_count), 1.2)
             best = max(best, (own, share), key=lambda pair: pair[0])
         return best
-
-
-__all__ = ("LEAST_MESSAGES", "Latency", "Rate", "Share", "Times", "always_fails", "score")

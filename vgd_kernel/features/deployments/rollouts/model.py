@@ -110,15 +110,3 @@ def span_text(seconds: float) -> str:
     ('2.3 s', '46 s', '5 min', '10.0 h')
     """
     return format_duration(seconds, ("h", "min", "s"), decimals=0 if 10 <= seconds < 7200 else 1)
-
-
-__all__ = (
-    "DEFAULT_ROLLOUT",
-    "LONGEST_S",
-    "STRATEGIES",
-    "Aspect",
-    "Rollout",
-    "RolloutPlan",
-    "Strategy",
-    "span_text",
-)

@@ -165,6 +165,3 @@ def last_good(outcomes: Sequence[Outcome]) -> int | None:
     up = (o for o in earlier if any(day.watched_s > day.down_s for day in o.days.values()))
     degraded = (o for o in earlier if any(day.degraded_s for day in o.days.values()))
     return next((outcome.revision for outcome in (*up, *degraded)), None)
-
-
-__all__ = ("DAY_S", "MOST_DAYS", "Day", "Outcome", "figures", "last_good")

@@ -182,6 +182,3 @@ class Readings:
 
 def _needs_memory(goals: Sequence[Goal]) -> bool:
     return any(goal.measure == "memory" for goal in goals)
-
-
-__all__ = ("ANSWER_LIMIT_S", "PAST_S", "Reading", "Readings")

@@ -668,6 +668,3 @@ class Rollouts:
             self._catalogue.splits[outcome.flow] = split
         else:
             self._catalogue.splits.pop(outcome.flow, None)
-
-
-__all__ = ("LOOK_EVERY_S", "Rollouts")

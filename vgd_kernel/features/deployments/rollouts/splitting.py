@@ -169,6 +169,3 @@ def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) 
 def mention(entry: Entry) -> str:
     """Return how a message names a node."""
     return f'the {entry["type"]} node "{entry.get("name") or entry["id"]}"'
-
-
-__all__ = ("STATE_STAYS", "Splitting", "mention", "running_nodes", "splitting")

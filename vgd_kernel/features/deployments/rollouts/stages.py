@@ -223,6 +223,3 @@ async def promote(
         rollout=plan,
         facts={"stage": promotion.stage, "promoted_from": f"{source.deployment}@{source.number}"},
     )
-
-
-__all__ = ("STAGE_RULE", "Promotion", "for_stage", "prepare", "promote")

@@ -345,6 +345,3 @@ def staging_of(course: Course | None) -> Staging | None:
 def has_group(revision: Revision) -> bool:
     """Tell whether a part of a revision runs on each device of a group."""
     return any(part.placement.each for part in cut(revision.flow, revision.placement).partitions)
-
-
-__all__ = ("WaveCourse", "has_group", "staging_of")

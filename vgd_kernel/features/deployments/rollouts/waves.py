@@ -160,6 +160,3 @@ class Waves(BaseModel):
             self.verdict, self.failures = "failed", failed | self.failures
         else:
             self.obstacle = "no device is online"
-
-
-__all__ = ("HEALTHY_WITHIN_S", "SHARES", "DeviceHealth", "DeviceState", "Waves")

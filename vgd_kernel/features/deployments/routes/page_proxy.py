@@ -226,5 +226,3 @@ class PageProxy(websocket.WebSocketHandler):
 
 
 SERVER_ROUTES = [(ROUTE, PageProxy)]  # opened by tickets, not by permissions
-
-__all__ = ("SERVER_ROUTES", "PageProxy", "Tickets", "Upstream", "tickets_of")

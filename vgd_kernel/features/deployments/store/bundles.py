@@ -34,6 +34,3 @@ class BundleTable:
         for owner in self._owners(digest):
             return b"".join(data for (data,) in self._database.read(query, (digest, owner)))
         return None
-
-
-__all__ = ("BundleTable",)

@@ -47,6 +47,3 @@ class CopyTable:
                 "ON CONFLICT (id) DO UPDATE SET epoch = excluded.epoch, worker = excluded.worker",
                 [(copy.id, copy.epoch, copy.worker, copy.deployment) for copy in copies],
             )
-
-
-__all__ = ("CopyTable", "PlacedCopy")

@@ -320,6 +320,3 @@ def _revision(row: tuple[Any, ...]) -> Revision:
         name, number, json.loads(flow), asked, json.loads(environment), owner, created,
         bool(strict), Origin.from_json(json.loads(origin)), parse_device_values(devices),
     )  # fmt: skip
-
-
-__all__ = ("Deployment", "DeploymentTable", "Desired", "Revision")

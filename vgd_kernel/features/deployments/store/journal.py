@@ -91,6 +91,3 @@ class JournalTable:
                 [(deployment, copy, *source) for copy, source in cursor.sources.items()],
             )
         return True
-
-
-__all__ = ("Cursor", "JournalTable", "Record")

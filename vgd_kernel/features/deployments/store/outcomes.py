@@ -65,6 +65,3 @@ class OutcomeTable:
         """Forget copies that never run again, with their state."""
         with self._database.transaction() as connection:
             connection.executemany("DELETE FROM copy WHERE id = ?", [(id,) for id in copies])
-
-
-__all__ = ("OutcomeRow", "OutcomeTable")

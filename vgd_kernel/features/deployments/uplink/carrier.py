@@ -252,6 +252,3 @@ async def upgrade(
         OSError: One of the handshakes failed.
     """
     return await _Dialed(writer, url, service, context).opened
-
-
-__all__ = ("JOIN", "UPLINK", "OnStreams", "Service", "Streams", "listening", "upgrade")

@@ -14,8 +14,8 @@ from urllib.parse import SplitResult, unquote, urlsplit
 
 from vgd_kernel.features.deployments.uplink.carrier import JOIN, Streams, upgrade
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.mesh.config import join_address
-from vgd_kernel.system.http import is_loopback
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
 
 DIRECT_LIMIT_S = 2.5
@@ -200,6 +200,3 @@ async def _ask_proxy(streams: Streams, url: SplitResult, target: str) -> str:
     except (EOFError, asyncio.LimitOverrunError):
         return ""
     return head.decode("latin-1").splitlines()[0].partition(" ")[2][:80]
-
-
-__all__ = ("Proxy", "dial", "dial_any", "is_address", "is_url", "preferred", "split")

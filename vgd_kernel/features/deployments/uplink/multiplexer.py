@@ -218,6 +218,3 @@ class _Stream(asyncio.Transport):
         self._is_closing = self._has_ended = True
         self._unsent.clear()
         self._protocol.connection_lost(None)
-
-
-__all__ = ("LINK", "NOTICE", "WINDOW_BYTES", "WIRES", "Multiplexer")

@@ -37,5 +37,3 @@ PACES = {
     # nginx and many NAT routers drop a connection that is idle for a minute
     METERED: Pace(beat_s=45.0, report_s=300.0, silent_s=120.0, lease_s=180.0, retry_s=60.0),
 }
-
-__all__ = ("METERED", "PACES", "STANDARD", "Pace")

@@ -266,6 +266,3 @@ class Backlogs:
         await asyncio.gather(*self._closing.values(), *(lane.close() for lane in lanes.values()))
         if "_threads" in vars(self):
             self._threads.shutdown(wait=False)
-
-
-__all__ = ("STALLED_S", "UNCLAIMED_S", "Backlog", "Backlogs")

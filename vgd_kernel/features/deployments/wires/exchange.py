@@ -373,6 +373,3 @@ class Exchange:
         self._door.close()
         self._socket.close(CLOSE_LIMIT_MS)
         await asyncio.to_thread(self._context.term)
-
-
-__all__ = ("Exchange", "channel_to")

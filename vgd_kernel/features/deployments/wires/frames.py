@@ -156,21 +156,3 @@ def read_by_sender(data: bytes) -> ToSender:
     """
     frame: ToSender = _decoder(ToSender)(data)
     return frame
-
-
-__all__ = (
-    "Ack",
-    "Answer",
-    "Data",
-    "Heard",
-    "Leave",
-    "Open",
-    "Refuse",
-    "ToReceiver",
-    "ToSender",
-    "Welcome",
-    "channel_to",
-    "read_by_receiver",
-    "read_by_sender",
-    "write",
-)

@@ -236,6 +236,3 @@ class Inlet:
     def _again(self, lane: _Lane, answer: Answer, body: bytes) -> Reply:
         """Return an answer for the present connection."""
         return Reply(lane.route, msgspec.structs.replace(answer, stream=lane.stream), body)
-
-
-__all__ = ("Answered", "Effect", "Ended", "Event", "Handled", "Inlet", "Reply", "Said", "Take")

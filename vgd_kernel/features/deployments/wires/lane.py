@@ -257,6 +257,3 @@ def when_all(
 
     left = sum([part(settled) for part in parts])
     return bool(left)
-
-
-__all__ = ("Lane", "Owner", "when_all")

@@ -18,8 +18,8 @@ from vgd_kernel.features.deployments.uplink.pace import METERED
 from vgd_kernel.features.deployments.wires.frames import Answer, Welcome, read_by_sender
 from vgd_kernel.features.deployments.wires.outlet_events import Connected, Disconnected
 from vgd_kernel.features.deployments.wires.sockets import LoopSocket, dial, redial, watch
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.addresses import host_of
-from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     import zmq
@@ -305,6 +305,3 @@ class Link:
         self.close_detour()
         if self._direct is not None:
             self._direct.close()
-
-
-__all__ = ("Detour", "Link", "OpenDetour", "Peer", "is_worth_dialing")

@@ -192,6 +192,3 @@ def _records(batches: Sequence[Batch], size_bytes: int) -> Iterator[Record]:
         if total >= size_bytes or batch is batches[-1]:
             yield Record(batch.last - len(parcels) + 1, batch.last, msgspec.msgpack.encode(parcels))
             parcels, total = [], 0
-
-
-__all__ = ("Label", "MessageLog")

@@ -36,8 +36,8 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Literal, assert_never
 
+from vgd_kernel.features.deployments.wires.frames import Ack, Leave, Refuse, Welcome
 from vgd_kernel.features.deployments.wires.outlet_events import (
-    Ack,
     Batch,
     Begin,
     Bounds,
@@ -46,10 +46,8 @@ from vgd_kernel.features.deployments.wires.outlet_events import (
     Effect,
     Event,
     Given,
-    Leave,
     Lost,
     Press,
-    Refuse,
     Refused,
     Retry,
     Secured,
@@ -57,7 +55,6 @@ from vgd_kernel.features.deployments.wires.outlet_events import (
     Settled,
     Sync,
     Synced,
-    Welcome,
 )
 from vgd_kernel.model.limits import QueuePolicy
 from vgd_kernel.services.parcels import Parcel
@@ -428,5 +425,3 @@ class Outlet:
 
 _DAMAGED = "the log is corrupt where they were stored. Check the worker's disk."
 _DROPPED_OLDEST = "the log has reached its size limit, and the tab's policy drops the oldest."
-
-__all__ = ("READ_AHEAD", "Outlet")

@@ -190,9 +190,3 @@ class Sync:
 
 
 Effect = Begin | Send | Settled | Secured | Press | Lost | Refused | Sync
-
-__all__ = (
-    "Ack", "Batch", "Begin", "Bounds", "Connected", "Disconnected", "Effect", "Event", "Given",
-    "Leave", "Lost", "Press", "Refuse", "Refused", "Retry", "Secured", "Send", "Settled", "Sync",
-    "Synced", "Welcome",
-)  # fmt: skip

@@ -140,6 +140,3 @@ class Receiver:
         """Take leave: what was not handled comes to the next receiver."""
         self._tell(Ended())
         self._closed()
-
-
-__all__ = ("Delivery", "Receiver", "TakeBatch")

@@ -32,7 +32,8 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.load import Load
-from vgd_kernel.features.deployments.wires.exchange import Exchange, channel_to
+from vgd_kernel.features.deployments.wires.exchange import Exchange
+from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.features.deployments.wires.lane import when_all
 from vgd_kernel.features.deployments.wires.link import Peer
 from vgd_kernel.features.deployments.wires.outlet_events import Lost
@@ -420,6 +421,3 @@ def _explain(lost: Lost) -> FlowError:
     if lost.is_poison:
         return PoisonError(f"{what} to another worker could not be delivered: {lost.reason}")
     return MessageError(f"lost {what} to another worker: {lost.reason}")
-
-
-__all__ = ("LOSS_SHOWN_S", "RunWires")

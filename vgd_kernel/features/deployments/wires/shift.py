@@ -183,6 +183,3 @@ class Shift:
     def to_json(self) -> dict[str, Any]:
         """Return how many slots the canary has, and whether some are moving."""
         return {"slots": self._slots, "is_moving": bool(self._moving)}
-
-
-__all__ = ("MOST_HELD", "RECALLED", "Shift")

@@ -241,16 +241,3 @@ def watch(
         zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_HANDSHAKE_FAILED_AUTH | zmq.EVENT_DISCONNECTED
     )
     return LoopSocket(socket.get_monitor_socket(events), hear)
-
-
-__all__ = (
-    "Authorize",
-    "LoopSocket",
-    "dial",
-    "doorkeeper",
-    "keep_freed_memory",
-    "listen",
-    "listen_for_relay",
-    "redial",
-    "watch",
-)

@@ -165,6 +165,3 @@ class Wire:
                 lane.flush()
                 self._drop_lane(lane)
             self.press(lane, full=False)
-
-
-__all__ = ("TO_ALL", "Pack", "Wire")

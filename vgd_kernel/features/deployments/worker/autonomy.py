@@ -112,6 +112,3 @@ class Autonomy:
             "flows": self._host.overview(),
             "problems": list(dict.fromkeys(filter(None, problems))),
         }
-
-
-__all__ = ("Autonomy",)

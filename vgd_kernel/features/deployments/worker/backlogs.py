@@ -85,6 +85,3 @@ def _loss(exchange: Exchange, backlog: Backlog, lost: Lost) -> Json:
         "reason": lost.reason,
         "messages": [message | {"copy": ""} for message in messages],
     }
-
-
-__all__ = ("tend_backlogs",)

@@ -53,6 +53,3 @@ class Belonging:
                 write_private(self._file, "\n".join(lines).encode())
             except OSError as error:
                 logger.warning("Cannot record the cluster in %s: %s", self._file, error)
-
-
-__all__ = ("Belonging",)

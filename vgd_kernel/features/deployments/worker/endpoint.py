@@ -18,7 +18,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.channel import BatchingChannel, Channel
-from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, Lease, boot_clock, lease_s
+from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, Lease, lease_s
 from vgd_kernel.features.deployments.modules import installed_modules
 from vgd_kernel.features.deployments.packages import Stock
 from vgd_kernel.features.deployments.states import from_rows
@@ -27,14 +27,15 @@ from vgd_kernel.features.deployments.uplink.pace import METERED
 from vgd_kernel.features.deployments.vitals import OwnVitals
 from vgd_kernel.features.deployments.worker.backlogs import tend_backlogs
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.hosted import Order
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
 from vgd_kernel.features.deployments.worker.leaders import Leaders
 from vgd_kernel.features.deployments.worker.meshing import WorkerMesh
+from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.readings import read_worker
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.network.tunnel import serve_tunnel
+from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:
@@ -417,6 +418,3 @@ def _describe(error: VgdError) -> dict[str, Any]:
     if isinstance(error, (FlowInvalidError, NodeConfigError)):
         found["problems"] = [problem.to_json() for problem in error.problems]
     return found
-
-
-__all__ = ("HELLO_LIMIT_S", "Endpoint")

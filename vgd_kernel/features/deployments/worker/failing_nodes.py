@@ -85,6 +85,3 @@ class FailingNodes:
                 error = redact(self._texts[id]).partition("\n")[0][:LONGEST_ERROR]
                 cause = f"it fails on every message ({error})"
                 yield Fault(id, plan.type, plan.name, "interrupted", cause)
-
-
-__all__ = ("FailingNodes",)

@@ -179,6 +179,3 @@ def _take(path: Path) -> IO[bytes] | None:
         return lock
     lock.close()
     return None
-
-
-__all__ = ("Home", "digest", "home_folder", "is_in_use", "wire_logs_folder")

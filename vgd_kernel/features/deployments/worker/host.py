@@ -24,8 +24,9 @@ from vgd_kernel.features.deployments.lease import LEASE_CHECK_S
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.worker.home import Home, digest
-from vgd_kernel.features.deployments.worker.hosted import HostedFlow, Order
+from vgd_kernel.features.deployments.worker.hosted import HostedFlow
 from vgd_kernel.features.deployments.worker.hosted_http import WorkerHttp
+from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.model.confinement import TRUSTED, Policy
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
@@ -482,6 +483,3 @@ class FlowHost:
         if self.exchange is not None:
             await self.exchange.close()
         self.activity.close()
-
-
-__all__ = ("STOP_LIMIT_S", "FlowHost")

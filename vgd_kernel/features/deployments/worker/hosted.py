@@ -325,6 +325,3 @@ class HostedFlow:
         if frame is not None:
             for push in tuple(self._watchers.values()):
                 push(frame)
-
-
-__all__ = ("HostedFlow", "Order")

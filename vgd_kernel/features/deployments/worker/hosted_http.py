@@ -296,6 +296,3 @@ class ReplicaHttp(FlowHttpServer):
             closing = asyncio.gather(*events, return_exceptions=True)
             self._closing.add(closing)
             closing.add_done_callback(self._closing.discard)
-
-
-__all__ = ("GatewayNotice", "ReplicaHttp", "WorkerHttp")

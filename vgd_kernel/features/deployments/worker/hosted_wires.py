@@ -97,6 +97,3 @@ def peers_of(rows: list[Any]) -> list[Peer | None]:
 def crossing_of(data: Json) -> Crossing:
     """Return a crossing of a wiring."""
     return Crossing(**{**data, "targets": tuple(data["targets"])})
-
-
-__all__ = ("SETTLE_LIMIT_S", "UNWIRED", "HostedWires", "crossing_of", "peers_of")

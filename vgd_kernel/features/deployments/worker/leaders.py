@@ -101,6 +101,3 @@ async def _answers(scheduler: str) -> bool:
     with contextlib.suppress(OSError):
         await writer.wait_closed()
     return True
-
-
-__all__ = ("SCHEDULERS", "Leaders")

@@ -113,6 +113,3 @@ class WorkerMesh:
             if self._exchange is not None:
                 self._exchange.use_detours(None)
             await mesh.close()
-
-
-__all__ = ("WorkerMesh",)

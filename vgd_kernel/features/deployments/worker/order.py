@@ -56,6 +56,3 @@ class Order:
     def first_number(self) -> int:
         """Where records and versions of state begin: above those of the run before a reboot."""
         return self.resumptions << 32
-
-
-__all__ = ("Order",)

@@ -57,9 +57,3 @@ class Reach:
         if not scheduler and self._mesh is not None:
             return own_address(self._mesh)
         return route_to(scheduler) or if_assigned(self._last)
-
-
-__all__ = (
-    "Reach",
-    "if_assigned",
-)

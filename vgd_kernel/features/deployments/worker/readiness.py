@@ -57,6 +57,3 @@ async def drain(host: FlowHost) -> None:
             await asyncio.gather(*(host.get(name).run.idle(IDLE_WAIT_S) for name in host.counts()))
     except TimeoutError:
         logger.warning("Stopping with unfinished work after the drain timeout of %g s", timeout_s)
-
-
-__all__ = ("Readiness", "drain")

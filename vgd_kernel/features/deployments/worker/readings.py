@@ -33,6 +33,3 @@ def worker_samples(host: FlowHost, name: str) -> list[Sample]:
     for copy, run in reading["copies"].items():
         samples += run_samples(copy_labels(copy, run["revision"]), run)
     return samples
-
-
-__all__ = ("read_worker", "worker_samples")

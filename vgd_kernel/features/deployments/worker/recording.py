@@ -107,6 +107,3 @@ def _cut(body: dict[str, Any]) -> dict[str, Any]:
     if body["kind"] == "display":
         return {**body, "bundle": {"text/plain": f"too large to display: {len(text)} bytes"}}
     return {**body, "text": str(body.get("text"))[:10_000]}
-
-
-__all__ = ("KEPT_RECORDS", "MAX_RECORD_BYTES", "PENDING_EVENTS", "PushRecords", "Recording")

@@ -39,6 +39,3 @@ class Restart:
         """Replace this process if that was requested. Call it when the worker has stopped."""
         if self.is_requested and not self.is_canceled:
             replace_process(self.command, self.environment, self.folder)
-
-
-__all__ = ("Restart",)

@@ -71,6 +71,3 @@ async def _ask(identity: Identity, door: str, proxy: Proxy | None) -> Welcome:
         problem = f"cannot save the response of the server at {door} in {identity.folder}: {error}"
         return Welcome(is_revoked=is_revoked, problem=problem)
     return Welcome(answer.get("scheduler", ""), is_revoked)
-
-
-__all__ = ("Welcome", "knock")

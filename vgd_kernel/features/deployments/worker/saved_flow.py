@@ -214,6 +214,3 @@ def _unseal(data: bytes, key: bytes) -> Order:
     except (InvalidTag, ValueError):
         raise ValueError("it is corrupt, or was encrypted with a different worker.key") from None
     return Order(**{name: value for name, value in json.loads(text).items() if name in _FIELDS})
-
-
-__all__ = ("ORDER_SUFFIX", "SavedFlow")

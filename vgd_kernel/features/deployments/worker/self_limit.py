@@ -36,6 +36,3 @@ async def exit_when_stuck(limit_s: Callable[[], float]) -> None:
     finally:
         is_active = False
         faulthandler.cancel_dump_traceback_later()
-
-
-__all__ = ("exit_when_stuck",)

@@ -76,6 +76,3 @@ def _birth(pid: int) -> int | None:
         return round(start_time_s(process)) if runs(process) else None
     except psutil.Error:
         return None
-
-
-__all__ = ("SelfReport", "read_reports")

@@ -156,14 +156,3 @@ def control(*command: str) -> None:
         f"`{' '.join(command)}` failed: {answer.rstrip('.')}. Check that systemd is running for "
         "this user. `vgd worker install --print` shows the service without installing it."
     )
-
-
-__all__ = (
-    "SYSTEM_FOLDER",
-    "check_unit",
-    "control",
-    "remove_unit",
-    "unit_name",
-    "unit_text",
-    "write_unit",
-)

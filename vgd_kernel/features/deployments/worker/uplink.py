@@ -22,12 +22,13 @@ from vgd_kernel.features.deployments.uplink.carrier import UPLINK, Streams
 from vgd_kernel.features.deployments.uplink.dialing import dial_any, is_url, preferred
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
 from vgd_kernel.features.deployments.uplink.pace import METERED, PACES, STANDARD
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.mesh.config import split_address
 from vgd_kernel.services.mesh.connection import Stream, splice
 from vgd_kernel.services.mesh.listener import Listener, adopt
 from vgd_kernel.services.mesh.roster import id_of
 from vgd_kernel.services.security.reasons import tls_reason
-from vgd_kernel.system.http import LOOPBACK, is_loopback
+from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout, cancel_and_wait
 
@@ -335,6 +336,3 @@ class ServerDetour:
     def close(self) -> None:
         """Close the port and what leads through it."""
         self._submit(self._stop())
-
-
-__all__ = ("ServerDetour", "Uplink")

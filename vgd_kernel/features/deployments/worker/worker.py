@@ -361,6 +361,3 @@ async def _end_as_orphan(endpoint: Endpoint, timeout_s: float, stop: asyncio.Eve
             stop.set()
             return
         await asyncio.sleep(timeout_s - silent_s)
-
-
-__all__ = ("WorkerOptions", "host_flows", "serve", "settled")

@@ -14,12 +14,12 @@ from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.restarting import Restart
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER
 from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.config import TelemetrySettings
-from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.uplink.dialing import Proxy
@@ -146,6 +146,3 @@ def _identity_for(options: WorkerOptions, address: str) -> Identity | None:
             "--name, or issue an identity for that name."
         )
     return identity
-
-
-__all__ = ("WorkerOptions", "check_ports", "name_of", "settled", "used_identity")

@@ -110,6 +110,3 @@ def _row(device: dict[str, Any]) -> dict[str, Any]:
         "flows": ",".join(device["flows"]),
         "disk": f"{used / limit:.0%} of {size_text(limit)}" if limit else "",
     }
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -78,6 +78,3 @@ def formatted(number: float, format: str) -> str:
         return ""
     thousands = len(digits) - len(digits.rstrip(","))
     return f"{around[0]}{number / 1000**thousands:.15g}{around[1]}"
-
-
-__all__ = ("Formatted", "formatted", "shown_rows")

@@ -79,5 +79,3 @@ class Reading:
 
 
 PROTECTED = "it is password-protected. Save a copy without a password"
-
-__all__ = ("PROTECTED", "Reading")

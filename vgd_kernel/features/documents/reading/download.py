@@ -46,6 +46,3 @@ def download(url: str, most_bytes: int, guard: Guard = NO_GUARD) -> Download:
         raise ValueError(f"no response ({error or type(error).__name__}). Check the URL") from None
     media_type = response.headers.get("content-type", "").partition(";")[0].strip().lower()
     return Download(bytes(data), media_type, response.charset_encoding or "")
-
-
-__all__ = ("Download", "download")

@@ -39,6 +39,3 @@ def read_epub(data: bytes, reading: Reading) -> list[Document]:
         return documents + ocr.read_pictures(
             ((name, archive.read(name)) for name in pictures), reading
         )
-
-
-__all__ = ("read_epub",)

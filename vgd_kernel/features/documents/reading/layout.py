@@ -134,6 +134,3 @@ def _is_prose(rows: list[list[str]]) -> bool:
         and any(cell[0].islower() or cell.endswith(".") for cell in cells)
         for column in zip(*rows, strict=True)
     ) and any(len(cell.split()) >= 4 for cell in rows[0])
-
-
-__all__ = ("Layout", "Line", "Span")

@@ -87,6 +87,3 @@ def marked_rtf(data: bytes) -> bytes:
         lambda match: rb"{\footnote " + (match[1] or b"comment").title() + b": ", data
     )
     return _RTF_SCRIPT.sub(script, data)
-
-
-__all__ = ("SIGNATURE", "gaps", "marked_rtf")

@@ -175,6 +175,3 @@ def _outlook(file: Any, root: str, reading: Reading) -> list[Document]:
         else:
             reading.gaps.append(f"attachment {name} was not read. Save it as a separate file")
     return documents
-
-
-__all__ = ("read_mail", "read_mailbox", "read_outlook")

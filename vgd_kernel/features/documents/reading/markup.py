@@ -89,6 +89,3 @@ def read_notebook(text: str) -> list[Document]:
             text = output.get("text") or shown.get("text/markdown") or shown.get("text/plain")
             sections.text("".join(text or output.get("evalue", "")))
     return sections.documents()
-
-
-__all__ = ("read_markdown", "read_notebook", "read_plain", "read_rst")

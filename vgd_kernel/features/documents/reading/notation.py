@@ -101,13 +101,3 @@ def join_hyphens(pages: Sequence[str]) -> list[str]:
 def write_checkbox(is_checked: bool) -> str:
     """Return a check box as Markdown writes it."""
     return "[x]" if is_checked else "[ ]"
-
-
-__all__ = (
-    "SUBSCRIPT",
-    "SUPERSCRIPT",
-    "join_hyphens",
-    "write_checkbox",
-    "write_scripts",
-    "write_table",
-)

@@ -163,6 +163,3 @@ def _text(image: Image, place: str, reading: Reading) -> str:
     paper = Image.new("RGB", (max(upright.width, 736), max(upright.height, 736)), "white")
     paper.paste(upright, mask=upright)  # the model would enlarge a smaller picture
     return join_hyphens([Layout().text(recognize(paper, place, reading))])[0]
-
-
-__all__ = ("SIDE_PIXELS", "obstacle", "picture_text", "read_image", "read_pictures", "recognize")

@@ -211,6 +211,3 @@ def _marker(kind: str, number: int) -> str:
             count, number = divmod(number, value)
             label += numeral * count
     return f"{label.upper() if kind.startswith('upper') else label}."
-
-
-__all__ = ("read_office",)

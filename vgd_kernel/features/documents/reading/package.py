@@ -315,6 +315,3 @@ def _is_filler(part: str, paragraph: Any, text: str) -> bool:
         or _attribute(each, "display") == "false"
         for each in paragraph.iterancestors()
     )
-
-
-__all__ = ("SLIDE", "Package", "open_zip", "parse_xml", "resolve")

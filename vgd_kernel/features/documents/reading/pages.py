@@ -238,6 +238,3 @@ def _table(table: Any, reading: Reading) -> str:
 
 def _span(cell: Any, name: str) -> int:
     return _integer(cell, name, 1) or 1
-
-
-__all__ = ("declared_encoding", "read_html")

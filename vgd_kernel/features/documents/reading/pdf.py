@@ -285,6 +285,3 @@ def _string(function: Any, *arguments: Any) -> str:
     buffer = (ctypes.c_ushort * (size // 2))()
     function(*arguments, buffer, size)
     return "\n".join(bytes(buffer)[:-2].decode("utf-16-le", "replace").strip().splitlines())
-
-
-__all__ = ("read_pdf",)

@@ -329,6 +329,3 @@ def _guessed(data: bytes) -> Decoded:
         return Decoded(data.decode(encoding), "" if encoding == "utf-8" else encoding)
     except UnicodeDecodeError:  # a few damaged bytes do not cost the whole document
         return Decoded(data.decode(encoding, "replace"), encoding)
-
-
-__all__ = ("FORMATS", "Reader", "decode")

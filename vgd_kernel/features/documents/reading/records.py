@@ -72,6 +72,3 @@ def _fields(record: Any, columns: Sequence[str]) -> Iterator[tuple[str, Any]]:
             yield name, float(value) if math.isfinite(float(value)) else str(value)
         elif name and isinstance(value, (str, int)):
             yield name, value
-
-
-__all__ = ("read_json",)

@@ -59,6 +59,3 @@ class Sections:
         if self._blocks:
             self._documents.append({"text": "\n\n".join(self._blocks), "metadata": metadata})
         self._blocks = []
-
-
-__all__ = ("Sections",)

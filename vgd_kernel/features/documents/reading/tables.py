@@ -198,6 +198,3 @@ def _read(text: str, style: re.Pattern[str]) -> str | int | float:
         return text
     whole = re.sub(r"[^\d-]", "", match[1])
     return float(f"{whole}.{match[2] or 0}{match[3] or ''}") if match[2] or match[3] else int(whole)
-
-
-__all__ = ("MOST_LABEL", "read_other_workbook", "read_separated", "read_workbook")

@@ -88,6 +88,3 @@ def _gelu(x: Array) -> Array:
     """Return GELU by its approximation with tanh, which is off by less than 0.001."""
     result: Array = 0.5 * x * (1 + np.tanh(0.7978845608 * x * (1 + 0.044715 * x * x)))
     return result
-
-
-__all__ = ("Bert",)

@@ -75,6 +75,3 @@ def vector_of(value: Any) -> NDArray[np.float32]:
         f"Invalid vector {str(value)[:60]!r}; expected a list of 1 to {MOST_DIMENSIONS:,} finite "
         "numbers that are not all zero."
     )
-
-
-__all__ = ("Chunk", "chunk_of", "text_hash", "vector_of")

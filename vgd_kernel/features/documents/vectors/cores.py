@@ -33,6 +33,3 @@ def one_core() -> Iterator[None]:
             _users.remove(user)
             if not _users:
                 _blas_limits.close()
-
-
-__all__ = ("one_core",)

@@ -151,6 +151,3 @@ def _keep_copy(path: Path) -> str:
     except OSError as error:
         return f"A backup copy could not be created ({error.strerror})."
     return f"A copy was saved as {copy.name}."
-
-
-__all__ = ("FIELDS", "Transaction", "connect", "explain", "has_tables", "prepare")

@@ -156,6 +156,3 @@ class CrossEncoder:
                 "cross-encoder such as cross-encoder/ms-marco-MiniLM-L6-v2."
             )
         return [float(0.5 + 0.5 * np.tanh(each.item() / 2)) for each in logits]
-
-
-__all__ = ("CrossEncoder", "LocalEmbedder")

@@ -142,6 +142,3 @@ def _spellings(value: str | float) -> list[str | float]:
 
 def _refused(seen: Any, expected: str) -> FlowError:
     return FlowError(f"Invalid filter: got {str(seen)[:60]!r}; expected {expected}.")
-
-
-__all__ = ("Filter", "number_in")

@@ -93,6 +93,3 @@ class LangChainEmbedder:
 def _reason(error: Exception, choice: EmbeddingChoice) -> str:
     text = " ".join(str(error).split())
     return (text.replace(choice.api_key, "***") if choice.api_key else text)[:300].rstrip(".")
-
-
-__all__ = ("LangChainEmbedder",)

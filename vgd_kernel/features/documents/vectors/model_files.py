@@ -81,6 +81,3 @@ def _download(model: str) -> ModelFiles:
             f"Could not download the model {model} from Hugging Face ({reason}). Check the name. "
             "If you are offline, copy its files to this machine and enter their folder."
         ) from None
-
-
-__all__ = ("ModelFiles", "model_files")

@@ -203,6 +203,3 @@ def select_ids(connection: apsw.Connection, statement: str, parameters: tuple[ob
     joined = f"WITH selected (id) AS ({statement}) SELECT group_concat(id) FROM selected"
     text = connection.execute(joined, parameters).get
     return np.fromstring(text, np.int64, sep=",") if text else np.empty(0, np.int64)
-
-
-__all__ = ("EXACT_ROWS", "Collection", "Nearest", "select_ids")

@@ -156,6 +156,3 @@ def _probes_needed(
         depths += (np.argsort(lists)[homes] + 1).tolist()
     needed = math.ceil(np.quantile(depths, TRIAL_RECALL) * MARGIN)
     return int(min(index.nlist, max(LEAST_PROBES, needed)))
-
-
-__all__ = ("Ids", "SideIndex")

@@ -51,6 +51,3 @@ def bound(value: Any) -> Any:
         return value.item()
     is_vector = isinstance(value, (list, tuple, np.ndarray))
     return np.asarray(value, np.float32).tobytes() if is_vector else value
-
-
-__all__ = ("ALIAS", "bound", "unshadowed")

@@ -484,6 +484,3 @@ def _check_fit(collection: Collection, model: str, dimension: int) -> None:
         f"{collection.dimension} dimensions{origin}. Use the model that created it, or a "
         "different collection."
     )
-
-
-__all__ = ("SqliteStore",)

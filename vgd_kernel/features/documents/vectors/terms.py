@@ -89,6 +89,3 @@ def terms_of(question: str) -> list[str]:
 def is_english(question: str) -> bool:
     """Tell whether a question has a function word that is specific to English."""
     return not _ONLY_ENGLISH.isdisjoint(question.lower().split())
-
-
-__all__ = ("STOP_WORDS", "UNSPACED_RUN", "is_english", "segmented", "terms_of")

@@ -78,6 +78,3 @@ def _segment(connection: apsw.Connection) -> None:
         changed = [new for new, old in zip(terms, rows, strict=True) if new != old]
         connection.executemany("INSERT INTO vgd_segments VALUES (?, ?, ?)", changed)
         connection.execute(_REINDEX, {"first": rows[0][0], "last": rows[-1][0]})
-
-
-__all__ = ("catch_up",)

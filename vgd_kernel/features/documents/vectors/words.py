@@ -144,6 +144,3 @@ def matches(connection: apsw.Connection, question: str, ids: list[int]) -> Match
             fts5[id] += is_word * score
             covered[id] += rarity
     return Matches(sums, whole or 1, fts5, {id: covered[id] / (rarities or 1) for id in ids})
-
-
-__all__ = ("Matches", "best", "matches", "reported_scores", "scores")

@@ -72,6 +72,3 @@ def _print_conflicts(conflicts: list[Record], *, as_json: bool) -> None:
         print(json.dumps(conflict, ensure_ascii=False) if as_json else visible(conflict["text"]))
     if not conflicts and not as_json:
         say("No conflicts.")
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -52,6 +52,3 @@ def _moment(stamp: Stamp) -> str:
 def _shown(value: object) -> str:
     text = json.dumps(value, ensure_ascii=False)
     return text if len(text) <= 80 else f"{text[:79]}…"
-
-
-__all__ = ("MOST_ENTRIES", "describe")

@@ -136,6 +136,3 @@ def _create(connection: sqlite3.Connection, schema: Schema) -> None:
             f"CREATE TRIGGER {quoted(f'vgd_{event}_{schema.name}')} AFTER {event} ON {table} "  # noqa: S608 - checked names
             f"BEGIN INSERT INTO vgd_touched VALUES {notes}; END"
         )
-
-
-__all__ = ("MIGRATIONS", "lay_out", "listed", "matching", "quoted", "schemas")

@@ -164,6 +164,3 @@ class TableRelay:
     def close(self) -> None:
         """Close the file."""
         self._tables.close()
-
-
-__all__ = ("TableRelay", "serve_relay")

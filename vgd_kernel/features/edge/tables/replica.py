@@ -148,6 +148,3 @@ class Replica:
 def _cell_names(schema: Schema) -> dict[str, str]:
     """Return what each column is called in versions: with its type, on which workers may differ."""
     return {c: f"{c.lower()}:{kind}" for c, kind in schema.columns.items() if c not in schema.key}
-
-
-__all__ = ("Replica",)

@@ -80,6 +80,3 @@ def records(cursor: sqlite3.Cursor) -> list[Record]:
             "more columns, or use SQL with LIMIT."
         )
     return [dict(zip(names, row, strict=True)) for row in rows]
-
-
-__all__ = ("LIMIT_S", "execute", "records")

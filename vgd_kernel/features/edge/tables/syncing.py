@@ -189,15 +189,3 @@ def share_tables(tables: TableFile, mesh: Mesh | None) -> Syncing:
         return Syncing(tables, list, ask)
     mesh.handle(TOPIC, reply, roles=["worker"])
     return Syncing(tables, lambda: [member.name for member in mesh.members("worker")], ask)
-
-
-__all__ = (
-    "TOPIC",
-    "Syncing",
-    "answer",
-    "problems_of",
-    "progress",
-    "question",
-    "share_tables",
-    "take",
-)

@@ -235,6 +235,3 @@ def _select(replica: Replica, schema: Schema, match: Mapping[str, Any]) -> list[
 def _typed(schema: Schema, rows: list[Record]) -> list[Record]:
     kinds = schema.columns
     return [{c: from_column(kinds.get(c, ""), value) for c, value in row.items()} for row in rows]
-
-
-__all__ = ("TableFile",)

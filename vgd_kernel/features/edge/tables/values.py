@@ -92,6 +92,3 @@ def from_column(kind: str, value: Any) -> Any:
         with contextlib.suppress(ValueError):  # it was cut in the conflict log
             return json.loads(value)
     return value
-
-
-__all__ = ("from_column", "to_columns")

@@ -163,6 +163,3 @@ def _cut(cell: Cell) -> Cell:
 
 def _cell(data: list[Any]) -> Cell:
     return Cell(Stamp(*data[0]), data[1])
-
-
-__all__ = ("MOST_CONFLICTS", "PRESENCE", "Cell", "Conflict", "Stamp", "Version", "merge")

@@ -43,6 +43,3 @@ def run(arguments: argparse.Namespace) -> int:
     for name, version in asyncio.run(work).items():
         say(f"{name}=={version}")
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

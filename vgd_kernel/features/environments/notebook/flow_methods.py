@@ -30,6 +30,3 @@ class FlowPackages(BaseFlow):
         local = LocalEnvironments(Cache.of(read_settings(Path.cwd())))
         work = local.install(self.entries(), print, upgrade=upgrade)
         return engine_loop().wait(work, timeout_s=None)
-
-
-__all__ = ("FlowPackages",)

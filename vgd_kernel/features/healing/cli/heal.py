@@ -185,6 +185,3 @@ def _line(action: dict[str, Any]) -> str:
     due = f" Due {local_time(action['due'])}." if action["due"] else ""
     outcome = "" if action["remedy"] == "set_aside" else _OUTCOMES.get(action["outcome"], "")
     return visible(f"{action['id']}  {action['sentence']}{due}{outcome}".lstrip())
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -141,6 +141,3 @@ def _succeeded(action: Json) -> Json:
     if action["state"] == "failed":
         raise ServerError(action["sentence"])
     return action
-
-
-__all__ = ("DeploymentHealing", "Healing")

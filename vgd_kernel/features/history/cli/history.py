@@ -140,6 +140,3 @@ def _print_data(data: Json, *, as_json: bool) -> None:
                 say(f"{label}, message {place}. {each['omitted']}".strip())
                 payload = msg.get("payload")
                 say(str(payload) if hasattr(payload, "to_string") else to_line(msg))
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -45,6 +45,3 @@ class DeploymentHistory(BaseDeployment):
                 raise FlowError(answer["reason"])
             message = entries[0]["id"]
         return RunHistory(message, message, read)
-
-
-__all__ = ("DeploymentHistory",)

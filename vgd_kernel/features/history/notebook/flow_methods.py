@@ -30,6 +30,3 @@ class FlowHistory(BaseFlow):
         self.settle()
         for id in [entry["id"] for entry in self if entry["type"] == "tab"] or [self._tab()]:
             self.update(id, {"vgd": {**self.entry(id).get("vgd", {}), "history": setting}})
-
-
-__all__ = ("FlowHistory",)

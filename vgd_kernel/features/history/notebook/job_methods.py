@@ -63,6 +63,3 @@ class JobHistory(BaseJob):
         if wait:
             started |= watch_run(server, self.id, started["id"], timeout_s=to_seconds(timeout_s))
         return ShownRun(started)
-
-
-__all__ = ("JobHistory",)

@@ -140,6 +140,3 @@ def _last_payload(messages: list[Message], verb: str) -> Any:
     if not messages:
         raise FlowError(f"The history has no message that this node {verb}.")
     return messages[-1].get("payload")
-
-
-__all__ = ("RunHistory",)

@@ -71,6 +71,3 @@ def _row(file: dict[str, Any]) -> dict[str, Any]:
         "bytes": None if file["is_folder"] else f"{file['size']:,}",
         "changed": f"{datetime.fromtimestamp(file['modified']).astimezone():%Y-%m-%d %H:%M}",
     }
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -117,9 +117,9 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _init(arguments: argparse.Namespace) -> int:
-    from vgd_kernel.features.hub.accounts import is_root
     from vgd_kernel.features.hub.creating import create_hub
     from vgd_kernel.settings import Settings
+    from vgd_kernel.system.host import is_root
 
     accounts = arguments.accounts or ("system" if is_root() else "one")
     values = {"hub": {"hub_address": arguments.address, "hub_accounts": accounts}}
@@ -246,6 +246,3 @@ def _run_as_space(name: str, words: list[str], settings: Settings) -> int:
 def _tell(arguments: argparse.Namespace, data: dict[str, Any], text: str) -> None:
     for line in [json.dumps(data)] if arguments.json else text.splitlines():
         say(line)
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -24,6 +24,3 @@ def hub_in(folder: Path) -> HubNote | None:
 def local_hub(arguments: argparse.Namespace) -> HubNote | None:
     """Return the hub of the present folder, if the whole hub is meant."""
     return hub_in(Path.cwd()) if arguments.hub else None
-
-
-__all__ = ("hub_in", "local_hub")

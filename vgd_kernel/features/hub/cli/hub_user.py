@@ -152,6 +152,3 @@ def _note(log: AuditLog, name: str, before: Member | None, after: Member | None)
     change = {"kind": "user", "name": name, "action": action, **sides}
     who = getpass.getuser()
     log.note(f"{action} user {name}", 200, who=who, permission="spaces:change", change=change)
-
-
-__all__ = ("add_arguments", "run")

@@ -125,6 +125,3 @@ def _in_folder(
         what = f"vgd limit {arguments.verb} {arguments.name}"
         AuditLog(hub.spaces).note(what, 200, who=getpass.getuser(), change=change)
     return {"limits": table_json(file.read()), "of_hub": {}}, names
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

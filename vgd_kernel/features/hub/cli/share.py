@@ -98,6 +98,3 @@ def _name(client: Client, arguments: argparse.Namespace) -> str:
     if arguments.kind == "flow" and not arguments.space and file.is_file():
         return path_on_server(file.resolve(), client.url)
     return str(arguments.name)
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -53,6 +53,3 @@ def run(arguments: argparse.Namespace) -> int:
     ]
     print_rows(rows, ("space", "locked"), as_json=arguments.json)
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -63,6 +63,3 @@ def run(arguments: argparse.Namespace) -> int:
         if row["note"]:
             say(f"\n{views.label_of(row)}, {row['note']}")
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -26,6 +26,3 @@ def attach(desk: Desk) -> None:
         return {"space": space, "groups": groups, "refused": sorted(refused)}
 
     desk.questions.add({"hosting.spaces": lambda: asyncio.to_thread(spaces)})
-
-
-__all__ = ("attach",)

@@ -24,6 +24,3 @@ class DeploymentSharing(BaseDeployment):
     def unshare(self, to: str = "") -> None:
         """Revoke access for a user, a group or everyone, and disconnect their live views."""
         self._server().withdraw(["deployment"], self.name, to)
-
-
-__all__ = ("DeploymentSharing",)

@@ -36,6 +36,3 @@ class FlowSharing(FlowJobs):
         """Revoke access to the flow's file for a user, a group or everyone."""
         file = self.path or self._generated_files().own() or Path(f"{self.name}.flow.json")
         connect().withdraw(["flow"], path_on_server(file.resolve(), connect().url), to)
-
-
-__all__ = ("FlowSharing",)

@@ -28,6 +28,3 @@ class JobSharing(BaseJob):
     def unshare(self, to: str = "") -> None:
         """Revoke access to the job and its report for a user, a group or everyone."""
         self._server().withdraw(["job", "report"], self.id, to)
-
-
-__all__ = ("JobSharing",)

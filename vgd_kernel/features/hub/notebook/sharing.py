@@ -29,6 +29,3 @@ def shared_with_me() -> Shares:
     ``Deployment(share["name"], share["space"])``.
     """
     return Shares(connect().shared_with_me())
-
-
-__all__ = ("Shares", "shared_with_me", "shares")

@@ -74,6 +74,3 @@ def usage(during: str = "30 days", *, space: str = "", hub: bool = False) -> Usa
     place = find_hub(whole_environment())
     with Client(place.url, place.token) as client:
         return Usage(client.usage(during))
-
-
-__all__ = ("Usage", "usage")

@@ -30,6 +30,3 @@ class SpaceSettings(BaseModel):
     """Idle timeout in seconds, after which a space with no jobs or deployments is stopped."""
     hub_limits: Path | None = None
     """File with the hub's limits (``vgd limit --hub``); set by the service for each space."""
-
-
-__all__ = ("SpaceSettings",)

@@ -39,6 +39,3 @@ def permissions_in(
     if is_owner or is_member or "spaces:change" in own:
         return own
     return own & ROLES["viewer"] if space == SHARED else frozenset()
-
-
-__all__ = ("GROUP", "ROLE_GROUPS", "SHARED", "permissions_in")

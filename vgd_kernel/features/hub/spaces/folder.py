@@ -12,6 +12,3 @@ def spaces_folder(settings: Settings) -> Path:
     """Return the folder of the spaces that a service keeps for people without an account."""
     folder = settings[SpaceSettings].spaces_dir
     return user_state_folder() / "spaces" if folder is None else folder.expanduser().resolve()
-
-
-__all__ = ("spaces_folder",)

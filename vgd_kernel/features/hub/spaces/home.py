@@ -113,6 +113,3 @@ def find_account(name: str) -> Account | None:
     except (KeyError, AttributeError):  # Windows has no such accounts
         return None
     return Account(name, found.pw_uid, found.pw_gid, Path(found.pw_dir))
-
-
-__all__ = ("FIRST_PERSON", "Account", "SpaceHome", "find_account", "home_of")

@@ -78,6 +78,3 @@ def read_note(folder: Path) -> HubNote | None:
             f"Cannot read {folder / FILE}: {error}. Run this as the hub's account, or restart the "
             "hub to recreate the file."
         ) from None
-
-
-__all__ = ("FILE", "SERVICE_LOCK", "HubNote", "read_note", "write_note")

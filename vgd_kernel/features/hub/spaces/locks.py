@@ -75,6 +75,3 @@ class SpaceLocks:
 
     def _write(self, names: Mapping[str, float]) -> None:
         write_private(self._file, json.dumps(names).encode())
-
-
-__all__ = ("SpaceLocks",)

@@ -42,6 +42,3 @@ def without_credentials(variables: Mapping[str, str], root: Path | None) -> dict
         for name, value in variables.items()
         if name not in _OF_THE_SERVICE and not (hides_vault and name.startswith(VAULT))
     }
-
-
-__all__ = ("VAULT", "relays_vault", "vault_files", "without_credentials")

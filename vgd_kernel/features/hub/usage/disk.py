@@ -63,6 +63,3 @@ def measure(root: Path, state: Path, ending: threading.Event) -> DiskUse:
         for name, folder in store.execute(_OF_JOBS).fetchall():
             flows["job", name] += of_runs[str(root / folder)] if folder else 0
     return DiskUse(total, flows)
-
-
-__all__ = ("DiskUse", "measure")

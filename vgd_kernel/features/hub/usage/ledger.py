@@ -130,6 +130,3 @@ def report(span: tuple[str, str], days: list[Day], present: Iterable[Mapping[str
         "rows": [rows[k] for k in sorted(rows)],
         "days": days,
     }
-
-
-__all__ = ("PEAKS", "SUMS", "Day", "Ledger", "day_of", "days_of", "new_day", "report")

@@ -189,9 +189,3 @@ def _checked(fields: Mapping[str, Any]) -> Limits:
             f"Invalid {resource} limit {str(fields[resource])[:80]!r}. Use {_EXPECTED[resource]}, "
             "or none to remove the limit."
         ) from None
-
-
-__all__ = (
-    "ALL", "FILE", "RESOURCES", "LimitError", "LimitFile", "Limits", "Table", "amount_text",
-    "in_force", "limit_change", "table_json",
-)  # fmt: skip

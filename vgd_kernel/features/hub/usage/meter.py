@@ -165,6 +165,3 @@ class Meter:
                 if family is not None:
                     reading.workers["deployment", name].append(card.pid)
                     reading.processes["deployment", name] += family.members * (len(names) == 1)
-
-
-__all__ = ("Key", "Meter", "Reading")

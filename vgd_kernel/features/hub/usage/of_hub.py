@@ -109,6 +109,3 @@ class HubUsage:
 def _at_rest(row: dict[str, Any]) -> dict[str, Any]:
     now = {**dict.fromkeys(RESOURCES, 0), "disk": row["now"].get("disk", 0)}
     return {**row, "now": now, "rests": True}
-
-
-__all__ = ("ASK_EVERY_S", "HubUsage", "SpaceReport")

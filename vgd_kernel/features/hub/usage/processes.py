@@ -61,6 +61,3 @@ def cpu_seconds(processes: Iterable[psutil.Process]) -> float:
         with contextlib.suppress(psutil.Error):
             total_s += sum(process.cpu_times()[:4])
     return total_s
-
-
-__all__ = ("Family", "cpu_seconds", "families", "is_own_worker")

@@ -144,6 +144,3 @@ def _ruling(flow: Use, payer: Use, resource: str) -> Ruling:
     is_largest = payer is not flow and resource == "memory"
     why = f" as the largest, with {amount_text('memory', flow.memory)}" if is_largest else ""
     return Ruling(flow, resource, f"{done} by a limit{why}: {payer.complaint(resource)}")
-
-
-__all__ = ("Judge", "Kind", "Ruling", "Use")

@@ -340,6 +340,3 @@ class Usage:
                 await asyncio.to_thread(self._ledger.add, days)
             except VgdError as error:
                 logger.warning("%s The last minute's usage was not recorded.", error)
-
-
-__all__ = ("Usage",)

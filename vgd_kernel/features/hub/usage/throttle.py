@@ -116,6 +116,3 @@ def _signal(processes: set[psutil.Process], *, pause: bool) -> None:
     for process in processes:
         with contextlib.suppress(psutil.Error):  # it makes sure that the id is not another's by now
             (process.suspend if pause else process.resume)()
-
-
-__all__ = ("FILE", "Budget", "Groups", "Throttle")

@@ -145,6 +145,3 @@ def _series(days: list[dict[str, Any]]) -> dict[str, dict[str, Counter[str]]]:
 def _duration(seconds: float) -> str:
     text = format_duration(seconds, ("h", "min", "s"), at_least=1, decimals=1)
     return text if seconds > 0 else ""
-
-
-__all__ = ("Report", "draw", "label_of", "numbers", "texts")

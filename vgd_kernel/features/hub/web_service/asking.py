@@ -134,6 +134,3 @@ class FromHub(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # j
         if isinstance(error, web.HTTPError) and error.log_message:
             return str(error.log_message % error.args)
         return str(error if isinstance(error, VgdError) else self._reason)
-
-
-__all__ = ("FromHub", "User")

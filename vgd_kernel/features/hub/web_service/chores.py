@@ -135,6 +135,3 @@ async def _every(pause_s: float, work: Callable[[], Awaitable[None]]) -> None:
             if str(error) != trouble:
                 logger.error("%s", error, exc_info=not isinstance(error, (VgdError, OSError)))
             trouble = str(error)
-
-
-__all__ = ("Chores",)

@@ -129,6 +129,3 @@ def _joined(value: Any, scopes: list[str]) -> Any:
         return list(dict.fromkeys([*(await named if isawaitable(named) else named), *scopes]))
 
     return scopes_of
-
-
-__all__ = ("ACCESS", "configure", "set_before")

@@ -10,7 +10,6 @@ from typing import Any
 
 from vgd_server.people import HUB_SCOPE
 
-from vgd_kernel.features.hub.accounts import is_root
 from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, HubFolder
 from vgd_kernel.features.hub.process import jupyter_command, search_path
 from vgd_kernel.features.hub.settings import HubSettings
@@ -18,6 +17,7 @@ from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.entry import ROLE_GROUPS
 from vgd_kernel.features.hub.web_service.configuration import ACCESS, configure, set_before
 from vgd_kernel.settings import read_settings, whole_environment
+from vgd_kernel.system.host import is_root
 
 KEEPS_PEOPLE = ("admin:users", "admin:groups", "admin:servers", "list:users", "list:groups")
 """What the hub's admin page needs. It does not open people's servers."""
@@ -108,6 +108,3 @@ def _path_restorer() -> str:
     """
     folder = shlex.quote(str(Path(sys.executable).parent))
     return f'[[ ":$PATH:" == *:{folder}:* ]] || PATH={folder}:"$PATH"'
-
-
-__all__ = ("configure_folder",)

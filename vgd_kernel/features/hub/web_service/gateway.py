@@ -285,6 +285,3 @@ def routes(prefix: str) -> list[tuple[str, type[web.RequestHandler]]]:
         (api + "shares/([^/]+)", ShareHandler),
         (api + ".+", SpaceHandler),
     ]
-
-
-__all__ = ("WITHDRAWN", "SpaceHandler", "SpacesHandler", "routes")

@@ -132,6 +132,3 @@ def enforce(place: ServerPlace, space: str, ruling: Ruling) -> list[str]:
     except httpx.HTTPError as error:
         logger.warning("Could not notify space %s of revoked roles: %s", space, error)
     return stopped
-
-
-__all__ = ("Ruling", "Work", "enforce", "rule", "work_of")

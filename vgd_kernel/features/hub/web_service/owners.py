@@ -227,6 +227,3 @@ async def _answer(session: aiohttp.ClientSession, method: str, path: str, **requ
         if not answer.ok:
             raise ValueError(f"{answer.status} {found.get('message', '')}")
         return found
-
-
-__all__ = ("GATEWAY_ACCESS", "RUNS", "SCOPES", "TOKEN_SCOPE", "HubUser", "Owners")

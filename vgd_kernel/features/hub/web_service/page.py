@@ -88,6 +88,3 @@ def _described(username: str, name: str, permissions: Collection[str]) -> dict[s
         "role": f"Your role: {roles[0]}" if roles else "Your permissions",
         "allowed": [PERMISSIONS[each].text for each in permissions],
     }
-
-
-__all__ = ("page_of",)

@@ -31,6 +31,3 @@ def palette_variables(settings: Settings, variables: Mapping[str, str]) -> dict[
         allowed = listed(variables.get("VGD_SANDBOX_NODES", ""))
         result["VGD_SANDBOX_NODES"] = ", ".join([*allowed, *rules])
     return result
-
-
-__all__ = ("palette_variables",)

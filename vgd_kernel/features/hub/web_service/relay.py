@@ -342,6 +342,3 @@ class VaultHandler(FromSpace):
         """Answer with the keys and values of a secret."""
         grant = await self.admit(space, "vault")
         self.finish({"data": await self.relay.read_vault(space, grant, self.body(_VaultBody).path)})
-
-
-__all__ = ("FromSpace", "Grant", "MailHandler", "Relay", "VaultHandler")

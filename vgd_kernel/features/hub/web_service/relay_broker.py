@@ -104,6 +104,3 @@ class BrokerHandler(FromSpace, websocket.WebSocketHandler):
             logger.warning("%s: %s", self.request.path, error)
             self._writer.close()
             self.close()
-
-
-__all__ = ("BrokerHandler",)

@@ -241,6 +241,3 @@ def _has_work(place: ServerPlace) -> bool:
             return any(not job["paused"] for job in client.jobs()) or bool(client.deployments())
     except VgdError:
         return True
-
-
-__all__ = ("RunningSpaces",)

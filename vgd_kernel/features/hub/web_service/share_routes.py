@@ -161,6 +161,3 @@ class ShareHandler(_InSpace):
             raise web.HTTPError(404, "The share %r was not found in this space.", id)
         self.set_status(204)
         self.finish()
-
-
-__all__ = ("BelongingHandler", "ShareHandler", "SharesHandler", "belonging")

@@ -151,6 +151,3 @@ class Sharing:
 
 def _text(share: Share) -> str:
     return f"the {share.kind} {share.title} with {share.to} to {share.may}"
-
-
-__all__ = ("Directory", "Sharing", "Watcher")

@@ -248,6 +248,3 @@ async def _answers(url: str) -> bool:
             return (await http.get(f"{url}api")).is_success
     except httpx.TransportError:
         return False
-
-
-__all__ = ("SpacePod", "SpacePods", "mount_user_claim", "objects_of", "slug", "user_claims")

@@ -121,6 +121,3 @@ def hub_routes(prefix: str) -> list[tuple[str, type[web.RequestHandler]]]:
         "limits/(.+)": _Limit,
     }  # fmt: skip
     return [(f"{prefix}{WHOLE_HUB}{API}{path}", handler) for path, handler in handlers.items()]
-
-
-__all__ = ("hub_routes",)

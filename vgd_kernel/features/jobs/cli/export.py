@@ -106,6 +106,3 @@ def _write(path: Path, code: str, flow: Path) -> None:
         raise FlowError(
             f"Cannot write {path}: {error.strerror}. Check that the folder exists."
         ) from None
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -278,8 +278,6 @@ async def get_ready() -> None:
     await run.stop()
 
 
-__all__ = ("execute", "get_ready")
-
 if __name__ == "__main__":
     asyncio.run(get_ready())
     make_sleep_interruptible()

@@ -51,6 +51,3 @@ def run(arguments: argparse.Namespace) -> int:
         for problem in problems:
             say(f"vgd: {problem.severity}: {problem}")
     return 1 if problems else 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -290,6 +290,3 @@ def _print_log(client: Client, job: dict[str, Any], arguments: argparse.Namespac
             if run["error"]:
                 say(f"vgd: {run['state']}: {run['error']}", error=True)
             return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

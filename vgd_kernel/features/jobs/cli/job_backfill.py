@@ -104,6 +104,3 @@ def _show(backfills: list[dict[str, Any]], *, as_json: bool) -> None:
         for each in backfills
     )
     print_rows(backfills if as_json else rows, _COLUMNS, as_json=as_json)
-
-
-__all__ = ("add_backfill_arguments", "backfill", "cancel_backfills")

@@ -271,13 +271,3 @@ def read_fields(arguments: argparse.Namespace) -> dict[str, Any]:
 def _placement(arguments: argparse.Namespace) -> dict[str, Any]:
     given = {"labels": read_pairs(arguments.on), "bring_packages": arguments.bring_packages}
     return {name: value for name, value in given.items() if value}
-
-
-__all__ = (
-    "add_fields",
-    "add_parameters",
-    "read_fields",
-    "read_parameters",
-    "refuse_unused",
-    "send_parameters",
-)

@@ -45,6 +45,3 @@ def watch_backfill(client: Client, status: dict[str, Any]) -> dict[str, Any]:
             time.sleep(LOOK_S)
             status = client.backfill_status(status["job"], status["id"])
     return status
-
-
-__all__ = ("LOOK_S", "watch_backfill", "watch_run")

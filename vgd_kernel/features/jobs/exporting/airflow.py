@@ -204,6 +204,3 @@ def _dependencies(workflow: Workflow, names: Mapping[str, str]) -> Iterator[str]
         before = ", ".join(variables[id] for id in step.after)
         if step.after:
             yield f"    {f'[{before}]' if step.after[1:] else before} >> {variables[step.id]}\n"
-
-
-__all__ = ("literal", "to_airflow")

@@ -239,6 +239,3 @@ def _notes(plan: JobPlan, *, is_scheduled: bool) -> Iterator[str]:
         yield "Runs that are due while another is running are not queued."
     if is_scheduled and plan.catch_up == "all":
         yield "Argo catches up only on the most recent missed run."
-
-
-__all__ = ("to_argo",)

@@ -76,6 +76,3 @@ def _field(field: Field, members: Collection[int]) -> str:
         ]
         items += [f"{run[0]}-{run[-1]}"] if len(run) > 2 else run
     return ",".join(items)
-
-
-__all__ = ("interval_cron", "portable_cron")

@@ -139,6 +139,3 @@ def _left_behind(
         elif kind not in (*PASSAGES, "comment"):
             why = "no notebook depends on it" if node["id"] in enabled else "it is disabled"
             yield f"T{describe(node)[1:]} is not exported: {why}."
-
-
-__all__ = ("PASSAGES", "Node", "Order", "describe", "read_order")

@@ -116,6 +116,3 @@ def _plan_notes(workflow: Workflow) -> Iterator[str]:
     for field in plan.model_dump(exclude_defaults=True):
         if field not in _CARRIED:
             yield f'The job setting "{field}" is not exported.'
-
-
-__all__ = ("all_notes", "read_plan", "with_times_of")

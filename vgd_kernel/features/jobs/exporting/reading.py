@@ -204,6 +204,3 @@ def _config(node_type: type[Config], node: Node) -> Config:
         raise ExportError(
             f"{field} of {describe(node)} is invalid: {first['msg']}. Correct it in the node."
         ) from None
-
-
-__all__ = ("read_workflow",)

@@ -101,6 +101,3 @@ def read_variable(
         f"{where} refers to the environment variable {name!r}, but only variables of the node's "
         "tab become parameters. Declare it on the tab, not in a group."
     )
-
-
-__all__ = ("CONSTANT_TYPES", "Variable", "constant", "read_variable", "variable_in")

@@ -121,8 +121,3 @@ def comment(notes: Collection[str]) -> str:
         text = "".join(each if each.isprintable() else repr(each)[1:-1] for each in note)
         lines += textwrap.wrap(text, 100, initial_indent="# - ", subsequent_indent="#   ")
     return "".join(f"{line}\n" for line in lines)
-
-
-__all__ = (
-    "Export", "ExportError", "Result", "Step", "Workflow", "comment", "identifier", "step_names",
-)  # fmt: skip

@@ -113,6 +113,3 @@ def _merged(msgs: list[Message]) -> Message:
                 msg[key] = {**merged[key], **msg[key]}
         merged |= msg
     return merged
-
-
-__all__ = ("MOST_WAITING", "Perform", "handler")

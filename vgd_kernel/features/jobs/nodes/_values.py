@@ -77,6 +77,3 @@ def compile_values(ctx: Context, rows: Iterable[Value]) -> Callable[[Message], d
         return {name: value for name, value in found.items() if value is not UNDEFINED}
 
     return values
-
-
-__all__ = ("Value", "Values", "as_rows", "compile_values")

@@ -214,6 +214,3 @@ def show_warnings(answer: Mapping[str, Any]) -> None:
     """Show the server's warnings about likely mistakes."""
     for text in answer.get("warnings", ()):
         warnings.warn(text, stacklevel=3)
-
-
-__all__ = ("BaseJob", "show_warnings")

@@ -32,6 +32,3 @@ def attach(desk: Desk) -> None:
             "hosting.schedule": lambda **fields: asyncio.to_thread(schedule, **fields),
         }
     )
-
-
-__all__ = ("attach",)

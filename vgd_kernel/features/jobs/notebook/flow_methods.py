@@ -248,6 +248,3 @@ def _jobs_by_file(servers: Mapping[str, Client]) -> Callable[[Path], list[Mappin
         return path.parts[-len(target.parts) :] == target.parts if path.root else path == target
 
     return lambda file: [job for job in jobs if runs(job, file)]
-
-
-__all__ = ("FlowJobs",)

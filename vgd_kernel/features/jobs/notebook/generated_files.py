@@ -141,6 +141,3 @@ def _receipt_file(file: Path) -> Path:
 
 def _receipt(file: Path) -> Json:
     return read_json_object(_receipt_file(file))
-
-
-__all__ = ("GeneratedFiles", "scheduled_file")

@@ -168,6 +168,3 @@ def trigger_of(
 def jobs(space: str = "") -> list[Job]:
     """Return the server's jobs, or those that you can access in a hub space."""
     return [Job(status["id"], space) for status in connect(space=space).jobs()]
-
-
-__all__ = ("Job", "jobs", "schedule", "trigger_of")

@@ -69,6 +69,3 @@ class Backfill:
         planned = sum(each["action"] == "run" for each in self.times)
         counts = ", ".join(f"{count} {state}" for state, count in status["counts"].items())
         return counts or f"{planned} of {len(self.times)} due times need a run"
-
-
-__all__ = ("Backfill",)

@@ -86,6 +86,3 @@ def _bars(go: Any, runs: Sequence[Run]) -> Any:
         text=[run["error"][:100] or run["state"] for run in runs],
         hovertemplate="%{y:.1f} s<br>%{text}<extra></extra>",
     )
-
-
-__all__ = ("ROW_PX", "draw")

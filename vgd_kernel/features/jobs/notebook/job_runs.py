@@ -94,6 +94,3 @@ def _values(run: Run) -> Iterator[tuple[tuple[str, str], Any]]:
 def is_number(value: Any) -> TypeGuard[float]:
     """Tell whether a value can be drawn and subtracted."""
     return isinstance(value, (int, float)) and not isinstance(value, bool)
-
-
-__all__ = ("FIRST", "Run", "ShownRun", "comparison", "duration_of", "is_number", "table")

@@ -54,6 +54,3 @@ def _run_folder() -> Path | None:
 
     folder = whole_environment().get(FOLDER_VARIABLE)
     return Path(folder) if folder else None
-
-
-__all__ = ("output", "result")

@@ -103,6 +103,3 @@ def no_report_page(text: str) -> bytes:
 
 def _when(run: JobRun) -> str:
     return utc_text(run.finished or run.scheduled)
-
-
-__all__ = ("POLICY", "no_report_page", "report_page")

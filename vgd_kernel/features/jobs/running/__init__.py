@@ -83,6 +83,3 @@ class JobRunner(Protocol):
 
     async def close(self) -> None:
         """End what is ready for runs that have not begun."""
-
-
-__all__ = ("JobRunner", "Outcome", "Tell")

@@ -204,14 +204,3 @@ def _source_of(file: Path) -> str:
         return file.read_bytes().decode(errors="backslashreplace")
     except (OSError, TargetError):
         return ""  # if the notebook does use it, its run says so
-
-
-__all__ = (
-    "Cache",
-    "Found",
-    "canvas_changes",
-    "dates_files",
-    "key_of",
-    "local_code",
-    "reads_due_time",
-)

@@ -178,6 +178,3 @@ def _unpack(folder: Path, files: dict[str, bytes]) -> None:
             continue
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(content)
-
-
-__all__ = ("ClusterRuns",)

@@ -82,11 +82,3 @@ def due_source(parameter: Parameter, value: Any) -> str:
         ) from None
     text = (moment.date() if parameter.time_type == "date" else moment).isoformat()
     return _CONSTRUCTORS[parameter.time_type].format(text)
-
-
-__all__ = (
-    "NOT_FOR_TIMES",
-    "date_format",
-    "due_source",
-    "due_value",
-)

@@ -91,6 +91,3 @@ def build_on_worker(order: Order, folder: Path) -> tuple[str, list[str]]:
 def fixed_environment(bundle: Path) -> FixedEnvironment:
     """Return the service for the run's process; the machine's settings were applied before."""
     return FixedEnvironment(Cache(bundle.parents[1], EnvironmentSettings()), bundle.name)
-
-
-__all__ = ("JobEnvironment", "build_on_worker", "fixed_environment")

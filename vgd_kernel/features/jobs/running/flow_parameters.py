@@ -103,6 +103,3 @@ def _given(pair: Mapping[str, Any], values: Mapping[str, Any]) -> Mapping[str, A
     if isinstance(value, str):
         return {"name": name, "type": "str", "value": value}
     return {"name": name, "type": "json", "value": json.dumps(value)}
-
-
-__all__ = ("STARTING", "flow_parameters", "read_flow", "secret_parameters", "with_values")

@@ -63,17 +63,3 @@ def files_of(folder: Path) -> list[Path]:
 def last_line(folder: Path) -> str:
     """Return the last line of a run's log, empty when there is none."""
     return last_lines((folder / LOG).read_bytes())
-
-
-__all__ = (
-    "KERNEL_START_VARIABLE",
-    "LOG",
-    "NOTEBOOK_VARIABLE",
-    "RETRIED",
-    "RETRY_VARIABLE",
-    "RUNS",
-    "files_of",
-    "last_line",
-    "new_folder",
-    "step_folder",
-)

@@ -41,6 +41,3 @@ class Going:
         if self.pid and self.ended_s is None:
             self.reason = reason
             end_tree(self.pid)
-
-
-__all__ = ("Going",)

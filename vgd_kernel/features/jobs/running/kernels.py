@@ -56,6 +56,3 @@ def installed_kernels() -> str:
     from jupyter_client.kernelspec import KernelSpecManager
 
     return ", ".join(sorted(KernelSpecManager().find_kernel_specs())) or "none"
-
-
-__all__ = ("check_kernel", "installed_kernels", "kernel_of", "missing_kernel")

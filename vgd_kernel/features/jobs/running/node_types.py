@@ -40,6 +40,3 @@ def missing_package(target: Path, text: bytes) -> str:
                 "job on another worker."
             )
     return ""
-
-
-__all__ = ("missing_package", "text_for_worker")

@@ -174,6 +174,3 @@ def _merge_last(outputs: list[Any]) -> None:
             if len(text) < MERGED_CHARACTERS:
                 outputs.pop()
                 outputs[-1]["text"] = text + last["text"]
-
-
-__all__ = ("JobClient", "JobEngine", "kernel_options")

@@ -195,6 +195,3 @@ def _literal(value: ast.expr | None) -> Any:
         return ast.literal_eval(value) if value is not None else None
     except (ValueError, TypeError):
         return None
-
-
-__all__ = ("TAG", "code_of", "notebook_parameters", "read_notebook")

@@ -229,8 +229,6 @@ def _count(cells: Sequence[Any], tag: str) -> int:
     return sum(tag in cell.get("metadata", {}).get("tags", ()) for cell in cells)
 
 
-__all__ = ("execute",)
-
 if __name__ == "__main__":
     gc.set_threshold(50_000)  # imports make little garbage, and the data is in the kernel
     serve(execute)

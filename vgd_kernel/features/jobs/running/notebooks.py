@@ -162,6 +162,3 @@ def _shown(progress: Progress) -> str:
 def _copy(source: Path, target: Path) -> None:
     target.parent.mkdir(parents=True, exist_ok=True)
     shutil.copyfile(source, target)
-
-
-__all__ = ("Notebooks",)

@@ -74,6 +74,3 @@ def check_finished(order: Order) -> None:
         error = next((line for line in file if line.startswith(f'{_ERROR}node "')), "")
     if error and kind_of(target) == "flow":
         raise TargetError(f"{target.name}: {error.removeprefix(_ERROR).strip()}")
-
-
-__all__ = ("check_finished", "refuse_unsupported")

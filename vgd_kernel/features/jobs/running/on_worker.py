@@ -119,6 +119,3 @@ async def _run(
         return (await running).results, ""
     except VgdError as error:
         return {}, str(error)
-
-
-__all__ = ("LOOK_S", "deliver", "deliver_here")

@@ -81,6 +81,3 @@ class Delivery:
 def topic_of(order: Order) -> str:
     """Return the topic of Dask's events on which a worker logs ``started`` and ``ended``."""
     return f"vgd-run-{order.run}"
-
-
-__all__ = ("BUNDLE_PATH", "CAPABILITY", "RETRY_CAPABILITY", "Delivery", "Order", "topic_of")

@@ -111,6 +111,3 @@ def _size(value: Any) -> int:
     if isinstance(value, dict):
         return sum(len(key) + _size(item) for key, item in value.items())
     return sum(map(_size, value)) if isinstance(value, list) else 8
-
-
-__all__ = ("KERNEL_GUARD", "MOST_OUTPUT", "MOST_PRINTED", "OutputBudget")

@@ -166,6 +166,3 @@ def _read(expected: type, text: str) -> Any:
     if math.isfinite(number):
         return number
     return read_text(text.strip().capitalize() if expected is bool else text)
-
-
-__all__ = ("TYPES", "Parameter", "ParameterError", "TargetError", "in_types", "read_text")

@@ -184,6 +184,3 @@ class RunLog:
             file.write(data)
             return file.tell()
         return 0
-
-
-__all__ = ("EXIT_S", "MOST_LOG_BYTES", "TAIL_BYTES", "carry_out", "despite_cancellation")

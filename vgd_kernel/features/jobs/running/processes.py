@@ -101,6 +101,3 @@ def _end(started: Started) -> None:
     os.close(output)
     assert process.stdin is not None, "tasks come by it"
     process.stdin.close()  # it reads that there is no task, and has started nothing yet
-
-
-__all__ = ("KEPT_S", "MOST_BYTES", "Processes", "Started")

@@ -117,6 +117,3 @@ def _say(text: str) -> None:
         nowhere = os.open(os.devnull, os.O_WRONLY)
         os.dup2(nowhere, 1)
         os.dup2(nowhere, 2)
-
-
-__all__ = ("Reports", "serve")

@@ -39,6 +39,3 @@ def notebook_results(notebook: Mapping[str, Any]) -> dict[str, Any]:
             if isinstance(recorded, dict) and "name" in recorded:
                 results[str(recorded["name"])] = recorded.get("value")
     return results
-
-
-__all__ = ("RESULTS", "RESULT_TYPE", "add_result", "notebook_results", "read_results")

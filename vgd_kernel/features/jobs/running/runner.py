@@ -306,6 +306,3 @@ def _is_node(entry: Entry) -> bool:
         return False  # the nodes inside a subflow instance are entries of their own
     node_class = installed().get(entry["type"])
     return node_class is None or not node_class.spec.config
-
-
-__all__ = ("NOTEBOOK_COMMAND", "Runner", "refuse_empty")

@@ -86,6 +86,3 @@ class ServerJobs:
             raise FlowError(f'Run {run["id"]} of job "{name}" {run["state"]}: {run["error"]}')
         took_s = run["finished"] - run["started"]
         return NotebookResult(Path(run["output"]), run["results"], took_s)
-
-
-__all__ = ("LOOK_S", "ServerJobs")

@@ -89,6 +89,3 @@ def undeclared(target: Path, given: Iterable[str]) -> list[str]:
         for name in given
         if name not in known
     ]
-
-
-__all__ = ("FLOW", "kind_of", "read_parameters", "typed_values", "undeclared")

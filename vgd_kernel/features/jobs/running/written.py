@@ -80,15 +80,3 @@ def written_in(folder: Path) -> tuple[frozenset[str], bool]:
         return frozenset(), False
     files = (line for line in lines if line not in (PROGRAM, NOTING))
     return frozenset(map(os.path.realpath, files)), lines.count(PROGRAM) > lines.count(NOTING)
-
-
-__all__ = (
-    "KERNEL_START",
-    "NOTING",
-    "PROGRAM",
-    "VARIABLE",
-    "WRITTEN",
-    "begin",
-    "note",
-    "written_in",
-)

@@ -36,6 +36,3 @@ def take_over(serverapp: Any) -> None:
     config = Config(CLASSES)
     config.merge(point.app.config)
     point.app.update_config(config)
-
-
-__all__ = ("CLASSES", "take_over")

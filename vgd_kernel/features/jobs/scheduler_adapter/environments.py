@@ -34,6 +34,3 @@ class VGDEnvironments(EnvironmentManager):  # type: ignore[misc]  # jupyter_sche
     def output_formats_mapping(self) -> dict[str, str]:
         """Return the formats with their names."""
         return FORMATS
-
-
-__all__ = ("FORMATS", "VGDEnvironments")

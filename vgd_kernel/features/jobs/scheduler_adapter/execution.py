@@ -93,6 +93,3 @@ def _notebook(target: Path, folder: Path, outcome: Outcome) -> Any:
     }
     cells = [f"# {target.name}", *(f"## {name}\n```\n{text}\n```" for name, text in parts.items())]
     return nbformat.v4.new_notebook(cells=[nbformat.v4.new_markdown_cell(cell) for cell in cells])
-
-
-__all__ = ("VGDExecution",)

@@ -50,6 +50,3 @@ class ApprovalTable:
                     "INSERT INTO job_approval SELECT id, ? FROM scheduled_job WHERE id = ?",
                     (json.dumps(asdict(approval)), job),
                 )
-
-
-__all__ = ("Approval", "ApprovalTable")

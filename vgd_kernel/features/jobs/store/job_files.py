@@ -38,6 +38,3 @@ class JobFileTable:
             )
             for run in runs:
                 insert_run(connection, run)
-
-
-__all__ = ("JobFileTable", "Marks")

@@ -37,6 +37,3 @@ class JobMessageTable:
             for run in runs:
                 insert_run(connection, run)
         return True
-
-
-__all__ = ("JobMessageTable",)

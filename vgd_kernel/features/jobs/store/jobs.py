@@ -154,6 +154,3 @@ class JobTable:
 
 def _read(body: str, due: float | None, had: float | None) -> DueJob:
     return DueJob(Job.model_validate_json(body), due, had)
-
-
-__all__ = ("DueJob", "JobTable", "Turn")

@@ -43,6 +43,3 @@ class NoticeTable:
         """Forget a notice."""
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM job_notice WHERE number = ?", (number,))
-
-
-__all__ = ("NoticeTable", "insert_notice")

@@ -203,6 +203,3 @@ class RunTable:
     def _read(self, rest: str, *parameters: str | float) -> list[JobRun]:
         rows = self._database.read(f"SELECT body FROM scheduled_run {rest}", parameters)  # noqa: S608 - constant texts
         return [JobRun.model_validate_json(body) for (body,) in rows]
-
-
-__all__ = ("DAY_S", "RunTable", "insert_run")

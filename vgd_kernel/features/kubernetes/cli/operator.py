@@ -112,6 +112,3 @@ def _read_template(file: Path) -> dict[str, Any]:
             f"Cannot read the pod template {file}: {error}. `helm template` shows it as "
             "worker-pod.json."
         ) from None
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -6,8 +6,8 @@ is respected, until the resource's flow changes: deploying the same again would 
 
 from __future__ import annotations
 
+from vgd_kernel.features.deployments.planner import WORKER_LABEL
 from vgd_kernel.features.kubernetes.api import Json
-from vgd_kernel.features.kubernetes.operator.document import WORKER_LABEL
 from vgd_kernel.features.kubernetes.operator.platform import Platform
 from vgd_kernel.features.kubernetes.operator.spec import ResourceError
 from vgd_kernel.features.kubernetes.operator.status import Condition
@@ -81,6 +81,3 @@ class Deploying:
 
 def _deployed(revision: int) -> Condition:
     return Condition(True, "Deployed", f"The flow is revision {revision}.")
-
-
-__all__ = ("Deploying",)

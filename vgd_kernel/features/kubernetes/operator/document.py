@@ -229,6 +229,3 @@ def _rollout(spec: FlowSpec) -> dict[str, Any]:
 
 def _digest(value: Any) -> str:
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
-
-
-__all__ = ("WORKER_LABEL", "deployment_request", "secret_variable", "too_large")

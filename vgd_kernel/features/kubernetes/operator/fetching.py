@@ -180,6 +180,3 @@ def _failed(url: httpx.URL, cause: str) -> ResourceError:
         "FetchFailed",
         f"Cannot fetch {_shown(url)}: {cause}. Check spec.flowFrom. The operator will retry.",
     )
-
-
-__all__ = ("Fetcher",)

@@ -86,5 +86,3 @@ if __name__ == "__main__":
         set_paused(argument, is_paused=step == "pause")
     else:
         {"measure": measure, "check": check, "pack": pack, "unpack": unpack}[step](Path(argument))
-
-__all__ = ("check", "measure", "pack", "set_paused", "unpack")

@@ -57,6 +57,3 @@ def renewed(
     }
     encoded = {name: base64.b64encode(text.encode()).decode() for name, text in files.items()}
     return {**data, **encoded}
-
-
-__all__ = ("due", "renewed")

@@ -11,9 +11,9 @@ import json
 import re
 from collections.abc import Mapping
 
-from vgd_kernel.features.deployments.planner import REPLICA_LABEL
+from vgd_kernel.features.deployments.planner import REPLICA_LABEL, WORKER_LABEL
 from vgd_kernel.features.kubernetes.api import FLOW, KINDS, Json, manifest
-from vgd_kernel.features.kubernetes.operator.document import WORKER_LABEL, secret_variable
+from vgd_kernel.features.kubernetes.operator.document import secret_variable
 from vgd_kernel.features.kubernetes.operator.needs import Needs
 from vgd_kernel.features.kubernetes.operator.spec import FlowSpec, ResourceError
 
@@ -220,10 +220,3 @@ def reference_to(resource: Json) -> Json:
     metadata = resource["metadata"]
     version = KINDS[FLOW][0]
     return {"apiVersion": version, "kind": FLOW, "name": metadata["name"], "uid": metadata["uid"]}
-
-
-__all__ = (
-    "FLOW_LABEL", "HOME", "PART_OF", "TRANSFER_LABEL", "chart_options", "check_storage",
-    "claim_for", "claim_in", "disruption_budget", "identities_secret", "object_name", "ordinal_of",
-    "pod_name", "reference_to", "service", "stateful_set", "transfer_objects",
-)  # fmt: skip

@@ -17,9 +17,9 @@ import contextlib
 import inspect
 import logging
 
+from vgd_kernel.features.deployments.planner import WORKER_LABEL
 from vgd_kernel.features.kubernetes.api import Json, KubernetesApi, KubernetesError
 from vgd_kernel.features.kubernetes.operator import home_transfer, manifests
-from vgd_kernel.features.kubernetes.operator.document import WORKER_LABEL
 from vgd_kernel.features.kubernetes.operator.objects import Objects
 from vgd_kernel.features.kubernetes.operator.status import Condition
 from vgd_kernel.features.kubernetes.pod_exec import pipe, run
@@ -165,6 +165,3 @@ def _is_alive(pod: Json) -> bool:
 def _is_ready(pod: Json) -> bool:
     conditions = {each["type"]: each["status"] for each in pod["status"].get("conditions", ())}
     return _is_alive(pod) and conditions.get("Ready") == "True"
-
-
-__all__ = ("advance", "delete_transfers", "keeps_image", "may_be_due", "was_waiting")

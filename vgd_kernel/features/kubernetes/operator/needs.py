@@ -49,6 +49,3 @@ def _stores_data(entry: Entry) -> bool:
     cls = installed().get(entry["type"])
     has_files = cls is not None and "files" in cls.spec.reaches.split(", ")
     return has_type(entry, "table") or (has_files and not has_type(entry, *_READERS))
-
-
-__all__ = ("Needs", "needs_of")

@@ -76,6 +76,3 @@ def _version(stored: Json | None) -> Any:
     """Return what changes with an object, but not with its status where it has one."""
     metadata = {} if stored is None else stored["metadata"]
     return metadata.get("uid"), metadata.get("generation") or metadata.get("resourceVersion")
-
-
-__all__ = ("Objects",)

@@ -110,6 +110,3 @@ def _refusal(error: Json) -> ResourceError:
     if first["code"] == "missing-library":
         more += " The server checks each flow, so both image.server and spec.image need them."
     return ResourceError(_REASONS.get(first["code"], "InvalidFlow"), first["text"] + more)
-
-
-__all__ = ("Platform",)

@@ -351,6 +351,3 @@ class Reconciler:
 
 def _now() -> str:
     return f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"
-
-
-__all__ = ("FINALIZER", "Reconciler", "World")

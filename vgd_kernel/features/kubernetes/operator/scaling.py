@@ -86,6 +86,3 @@ def _need(rules: Autoscaling, target: int, reading: Reading) -> int:
             have_joined = len(reading.latencies_s) >= target
             need = max(need, math.ceil(target * min(lateness, 2)) if have_joined else target)
     return need
-
-
-__all__ = ("PRESSED_S", "Autoscaler", "Reading")

@@ -101,6 +101,3 @@ def _decoded(data: bytes) -> str:
             "InvalidFlow",
             f"Byte {error.start} of the flow file is not valid UTF-8. Save it as UTF-8.",
         ) from None
-
-
-__all__ = ("Sources",)

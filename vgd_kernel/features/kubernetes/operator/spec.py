@@ -137,9 +137,3 @@ def read_spec(resource: dict[str, Any]) -> FlowSpec:
         first = error.errors(include_url=False)[0]
         field = ".".join(map(str, ("spec", *first["loc"])))
         raise ResourceError("InvalidSpec", f"{field}: {first['msg']}. Correct it.") from None
-
-
-__all__ = (
-    "Autoscaling", "FlowFrom", "FlowSpec", "GitFile", "InlineNode", "KeyRef", "ResourceError",
-    "SecretUse", "read_spec",
-)  # fmt: skip

@@ -212,6 +212,3 @@ def events_for(resource: Json, status: Json, now: str) -> list[Json]:
         }
         for reason, (is_normal, message) in news.items()
     ]
-
-
-__all__ = ("Condition", "Observation", "events_for", "status_after_failure", "status_of")

@@ -102,6 +102,3 @@ def _evening_out(path: str, copies: Sequence[Json], staying: set[str]) -> list[S
         return []
     crowded = [copy["replica"] for copy in copies if hosted[copy["worker"]] > 1]
     return [Step(f"{path}/move", {"replica": replica}) for replica in crowded[-1:]]
-
-
-__all__ = ("Step", "own_workers", "pods_for", "reading_of", "steps_for")

@@ -99,6 +99,3 @@ def _registry(reconcilers: Reconcilers) -> kopf.OperatorRegistry:
     for kind in WATCHED:
         watch(kind)
     return registry
-
-
-__all__ = ("Reconcilers", "operate")

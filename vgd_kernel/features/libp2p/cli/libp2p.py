@@ -43,6 +43,3 @@ def run(arguments: argparse.Namespace) -> int:
     row = {"installed": JS_LIBP2P.are_in(service.folder), "folder": str(service.folder)}
     print_rows([row], tuple(row), as_json=arguments.json)
     return 0 if row["installed"] else 1
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

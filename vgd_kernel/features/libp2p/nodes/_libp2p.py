@@ -129,19 +129,3 @@ def sender(ctx: Context, datatype: Datatype, **fields: str) -> Callable[[Arrival
             ctx.send(msg)
 
     return take
-
-
-__all__ = (
-    "COLOR",
-    "DATATYPE",
-    "FRAMINGS",
-    "TAGS",
-    "TIMEOUT_S",
-    "Datatype",
-    "as_bytes",
-    "as_payload",
-    "join",
-    "name_of",
-    "seconds",
-    "sender",
-)

@@ -91,6 +91,3 @@ class Libp2pDht(Node):
             return [None, msg] if answer in (None, 0) else [msg, None]
 
         return ctx.parallel(look_up, at_once=8)
-
-
-__all__ = ("Libp2pDht",)

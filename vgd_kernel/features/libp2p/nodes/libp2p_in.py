@@ -57,6 +57,3 @@ class Libp2pIn(Node):
         route = peer.route(take, ctx.error, protocol=protocol, framing=self.framing)
         ctx.on_room(lambda has_room: route.hold(not has_room))
         ctx.on_close(route.close)
-
-
-__all__ = ("Libp2pIn",)

@@ -109,6 +109,3 @@ class Libp2pOut(Node):
             data=libp2p.as_bytes(msg["payload"]) if "payload" in msg else None,
             ends="complete" in msg,
         )
-
-
-__all__ = ("Libp2pOut",)

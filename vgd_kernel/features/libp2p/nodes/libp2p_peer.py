@@ -105,6 +105,3 @@ class Libp2pPeer(NodeWithCredentials):
 
 def _filled(texts: Iterable[str]) -> tuple[str, ...]:
     return tuple(filter(None, map(str.strip, texts)))
-
-
-__all__ = ("Libp2pPeer",)

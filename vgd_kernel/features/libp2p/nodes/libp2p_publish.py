@@ -56,6 +56,3 @@ class Libp2pPublish(Node):
         return ctx.parallel(
             publish, at_once=1
         )  # signing takes its time, and would change the order
-
-
-__all__ = ("Libp2pPublish",)

@@ -60,6 +60,3 @@ class Libp2pSubscribe(Node):
 
         ctx.on_room(on_room)
         ctx.on_close(peer.route(take, ctx.error, topic=self.topic).close)
-
-
-__all__ = ("Libp2pSubscribe",)

@@ -65,6 +65,3 @@ def _print_picture(answer: dict[str, Any], *, all_links: bool) -> None:
         print_rows(map(reading.link_row, links), reading.LINK_COLUMNS, as_json=False)
     for problem in picture.problems:
         say(f"vgd: {problem}", error=True)
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

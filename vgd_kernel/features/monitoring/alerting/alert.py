@@ -92,6 +92,3 @@ class Silence:
     def covers(self, alert: Alert) -> bool:
         """Tell whether it is about an alert."""
         return all(alert.labels.get(name, "") == text for name, text in self.matchers.items())
-
-
-__all__ = ("Alert", "Silence", "UnknownAlertError", "alert_id")

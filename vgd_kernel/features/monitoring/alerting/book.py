@@ -220,6 +220,3 @@ def _alerts(rule: Rule, vector: Vector, time_s: float) -> Iterator[Alert]:
             value=float(value) if math.isfinite(value) else None,
             since=time_s,
         )
-
-
-__all__ = ("KEPT_RESOLVED", "MOST_PER_RULE", "NOTE_LIFE_S", "WARM_UP_S", "AlertBook", "Evaluation")

@@ -128,6 +128,3 @@ class Announcer:
         """Go on from what `to_json` returned."""
         alerts = (Alert(**fields) for fields in stored)
         self._announced = {alert.id: (alert, 0.0) for alert in alerts}
-
-
-__all__ = ("LISTED", "Announcer", "Bulletin")

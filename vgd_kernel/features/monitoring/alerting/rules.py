@@ -134,6 +134,3 @@ def _templates(entry: Mapping[str, Any], key: str) -> dict[str, str]:
     for name in mapping:
         render(_text(mapping, name), {}, 0.0)
     return dict(mapping)
-
-
-__all__ = ("MOST_BYTES", "MOST_RULES", "Rule", "read_rules", "runbook_of")

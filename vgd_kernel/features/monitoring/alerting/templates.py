@@ -85,6 +85,3 @@ def render(template: str, labels: Mapping[str, str], value: float) -> str:
         return match["format"] % value if match["format"] else _FORMATS[match["name"] or ""](value)
 
     return _ACTION.sub(fill, template)
-
-
-__all__ = ("render",)

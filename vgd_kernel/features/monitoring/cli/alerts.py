@@ -140,6 +140,3 @@ def _warn(problems: list[str]) -> None:
 
 def _when(time_s: float) -> str:
     return time.strftime("%Y-%m-%d %H:%M", time.localtime(time_s))
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

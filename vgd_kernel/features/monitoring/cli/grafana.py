@@ -20,6 +20,3 @@ def run(arguments: argparse.Namespace) -> int:
 
     print(json.dumps(dashboard(), indent=None if arguments.json else 2))
     return 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

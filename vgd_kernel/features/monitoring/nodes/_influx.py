@@ -146,6 +146,3 @@ def nanoseconds(time: Any, unit: str) -> int:
         f'Invalid time {time!r:.60} with the unit "{unit}". Use a date, an ISO 8601 string, or a '
         f"number in one of these units: {', '.join(UNITS_NS)}."
     )
-
-
-__all__ = ("COLOR", "UNITS_NS", "Connection", "nanoseconds", "points_of")

@@ -157,6 +157,3 @@ def _ambiguous(operator: str, labels: Labels) -> PromqlError:
         f"several series on one side of {operator} have the labels {dict(sorted(labels))}. "
         "Aggregate them, or use group_left."
     )
-
-
-__all__ = ("Vector", "evaluate")

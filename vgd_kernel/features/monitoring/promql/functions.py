@@ -156,5 +156,3 @@ SIGNATURES: Mapping[str, tuple[tuple[Kind, ...], Kind]] = {
     "time": ((), "scalar"),
 }
 """Each function with what it takes and what it returns."""
-
-__all__ = ("AGGREGATIONS", "OF_VALUE", "OF_WINDOW", "OPERATORS", "SIGNATURES", "Window")

@@ -93,6 +93,3 @@ class History:
 
 def _selects(selector: Selector, labels: Labels) -> bool:
     return not selector.matchers or selector.matches(dict(labels))
-
-
-__all__ = ("MOST_POINTS", "History", "Labels")

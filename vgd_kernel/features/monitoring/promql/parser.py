@@ -299,6 +299,3 @@ def _pattern(text: str) -> re.Pattern[str]:
             return re.compile(text, re.ASCII | re.DOTALL)
     except (re.error, OverflowError, RecursionError, ValueError) as error:
         raise PromqlError(f"invalid regular expression {text!r}: {error}.") from None
-
-
-__all__ = ("LONGEST_RANGE_S", "MOST_CHARACTERS", "MOST_TERMS", "parse", "strict_duration")

@@ -120,21 +120,3 @@ def selectors(expression: Expression) -> Iterator[Selector]:
         case Binary():
             yield from selectors(expression.left)
             yield from selectors(expression.right)
-
-
-__all__ = (
-    "COMPARISONS",
-    "SET_OPERATORS",
-    "Aggregation",
-    "Binary",
-    "Call",
-    "Expression",
-    "Grouping",
-    "Kind",
-    "Matcher",
-    "Number",
-    "PromqlError",
-    "Selector",
-    "kind_of",
-    "selectors",
-)

@@ -108,6 +108,3 @@ def downsample(blocks: Iterable[Block], step_s: float) -> Block:
         [row[2] for row in rows],
         [row[3] for row in rows],
     )
-
-
-__all__ = ("Block", "Statistic", "downsample", "pack", "unpack")

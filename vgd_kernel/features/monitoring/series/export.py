@@ -123,6 +123,3 @@ class Export:
         """Close connection and outbox; what waits is sent after the next start."""
         await self._session.close()
         await asyncio.to_thread(self._outbox.close)
-
-
-__all__ = ("Export", "lines_of")

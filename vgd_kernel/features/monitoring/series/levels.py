@@ -80,6 +80,3 @@ def levels_of(snapshot: Snapshot) -> Iterator[tuple[Key, float]]:
         facts = snapshot.select("vgd_node_info", flow=flow, node=node)
         title = (facts[0].labels["name"] or facts[0].labels["type"]) if facts else node
         yield series_key(NODE_ERRORS, flow=flow, node=node, name=title), rate
-
-
-__all__ = ("ALL_FLOWS", "FLOW_SERIES", "NODE_ERRORS", "flow_levels", "levels_of")

@@ -179,6 +179,3 @@ def _overview(
         "total": _figures(total),
         "flows": sorted(rows, key=lambda row: (HEALTHS.index(row["health"]), row["name"])),
     }
-
-
-__all__ = ("HEALTHS", "overview_at", "overview_now")

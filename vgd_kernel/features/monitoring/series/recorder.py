@@ -127,6 +127,3 @@ def _server(settings: SeriesSettings) -> Influx:
         token=token.get_secret_value() if token else "",
         timeout_s=30.0,
     )
-
-
-__all__ = ("Recorder",)

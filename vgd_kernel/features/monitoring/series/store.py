@@ -327,6 +327,3 @@ class SeriesStore:
                     self._close_blocks()
             finally:
                 self._database.close()
-
-
-__all__ = ("Key", "Retention", "Series", "SeriesStore", "series_key")

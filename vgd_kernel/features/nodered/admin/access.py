@@ -328,6 +328,3 @@ def allows(permissions: tuple[str, ...], wanted: str) -> bool:
         if given in ("write", "*.write") and (wanted == "write" or wanted.endswith(".write")):
             return True
     return False
-
-
-__all__ = ("ATTEMPTS", "Access", "Session", "UnauthorizedError", "allows", "common")

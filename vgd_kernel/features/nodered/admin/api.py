@@ -61,6 +61,3 @@ class AdminApi:
         if run is None:
             return {"default": MEMORY, "stores": [MEMORY]}
         return {"default": run.contexts.default, "stores": list(run.contexts.stores)}
-
-
-__all__ = ("NODE_RED_VERSION", "AdminApi")

@@ -10,7 +10,7 @@ from typing import Any
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError, RefusedError
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 CLIENTS = frozenset({"node-red-editor", "node-red-admin"})
 """Who may ask for tokens; their secret is ``not_available``, as in Node-RED."""
@@ -75,6 +75,3 @@ def _scope(given: Any) -> tuple[str, ...]:
     if isinstance(given, str):
         return tuple(given.split())
     return tuple(str(item) for item in given) if isinstance(given, list) else ()
-
-
-__all__ = ("CLIENTS", "get_login", "post_revoke", "post_token")

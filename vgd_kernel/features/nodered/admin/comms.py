@@ -211,6 +211,3 @@ def _pattern(topic: str) -> re.Pattern[str]:
     if text.endswith("/#"):
         text = text[:-2] + "(/.*)?"
     return re.compile(text, re.DOTALL)
-
-
-__all__ = ("BATCH", "HEARTBEAT_S", "PAUSE_S", "Comms")

@@ -11,7 +11,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.context_query import ContextQuery
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:
@@ -59,6 +59,3 @@ def _stores(api: AdminApi, request: AdminRequest) -> list[str]:
             raise NotFoundError(f'Unknown context store "{asked}"; expected one of: {names}.')
         return [str(asked)]
     return [known["default"]] if request.params.get("0") else list(known["stores"])
-
-
-__all__ = ("delete", "read")

@@ -80,6 +80,3 @@ def _key(key: str, value: Any) -> dict[str, Any]:
     if isinstance(value, dict) or value is None:
         return {"key": key, "format": "object"}
     return {"key": key}
-
-
-__all__ = ("ContextQuery",)

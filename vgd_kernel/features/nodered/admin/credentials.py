@@ -4,13 +4,10 @@ from __future__ import annotations
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 
 async def read(api: AdminApi, request: AdminRequest) -> Answer:
     """Return texts as they are, and of passwords whether there is one (``has_password``)."""
     kind, id = request.params["type"], request.params["id"]
     return json_answer(api.runtime.credentials.shown(kind, id))
-
-
-__all__ = ("read",)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from vgd_kernel.engine import Run
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, status_answer
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 TOGGLE = "__debug_active__"
 """Key of a message that switches a debug node; see `vgd_kernel.nodes.common.debug`."""
@@ -40,6 +40,3 @@ def switch_node(run: Run | None, id: str, state: str) -> int:
     if plan.config is not None and plan.config.spec.button == "toggle":
         run.send(id, {TOGGLE: state == "enable"})
     return _STATES[state]
-
-
-__all__ = ("TOGGLE", "switch_node", "switch_one", "switch_several")

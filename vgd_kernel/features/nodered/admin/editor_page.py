@@ -17,7 +17,7 @@ from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer,
 from vgd_kernel.features.nodered.admin.table import AdminRoute
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError
 from vgd_kernel.model.network import MessageSocket
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 from vgd_kernel.settings import Settings
 
 if TYPE_CHECKING:
@@ -116,6 +116,3 @@ def _read(name: str, *, is_compressed: bool) -> Answer:
     status, headers, _ = tagged(200, f"{_FILES[name]}; charset=utf-8", body)
     encoding = [("Content-Encoding", "gzip")] if is_compressed else []
     return status, (*headers, *_HEADERS, *encoding), body
-
-
-__all__ = ("PATH", "SOCKET", "EditorPage")

@@ -186,6 +186,3 @@ def _other(value: Any, length: int, way: Way) -> Any:
     if callable(value):
         return _mark("function")
     return _inner(to_jsonable(value), length, way)
-
-
-__all__ = ("LENGTH", "Encoded", "encode")

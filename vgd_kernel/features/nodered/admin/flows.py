@@ -12,7 +12,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.runtime import DeployKind
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 _KINDS: dict[str, DeployKind] = {"full": "full", "flows": "flows", "nodes": "nodes"}
 
@@ -96,6 +96,3 @@ def _credentials(given: Any) -> dict[str, Any] | None:
     if given is None or isinstance(given, dict):
         return given
     raise RefusedError("credentials must be an object that maps node IDs to their credentials.")
-
-
-__all__ = ("get_flows", "get_state", "post_flows", "post_state")

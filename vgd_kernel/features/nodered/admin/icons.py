@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer, tagged
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 ARROW = (
     '<svg xmlns="http://www.w3.org/2000/svg" width="40" height="60" viewBox="0 0 40 60">'
@@ -38,6 +38,3 @@ async def get_one(api: AdminApi, request: AdminRequest) -> Answer:
 async def get_locale(api: AdminApi, request: AdminRequest) -> Answer:
     """Return the translations of a namespace, which are none."""
     return json_answer({})
-
-
-__all__ = ("ARROW", "get_all", "get_locale", "get_one")

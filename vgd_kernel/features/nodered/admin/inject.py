@@ -8,7 +8,7 @@ from vgd_kernel.engine import Run
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, status_answer
 from vgd_kernel.model.js.values import truthy
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 OWN_PROPERTIES = "__user_inject_props__"
 """Key of a message whose properties an inject node sends in place of its own."""
@@ -25,6 +25,3 @@ def press_node(run: Run | None, id: str, body: dict[str, Any]) -> int:
         return 404
     run.send(id, body if truthy(body.get(OWN_PROPERTIES)) else {})
     return 200
-
-
-__all__ = ("OWN_PROPERTIES", "press", "press_node")

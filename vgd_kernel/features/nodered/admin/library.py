@@ -16,7 +16,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.services.json_text import make_pretty, write_json
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 LIBRARY = "local"
 
@@ -113,6 +113,3 @@ def _split(text: str) -> tuple[dict[str, str], list[str]]:
 def _fact(pair: tuple[str, Any]) -> str:
     name, value = pair
     return f"// {name}: {' '.join(str(value).splitlines())}\n"
-
-
-__all__ = ("LIBRARY", "read", "save")

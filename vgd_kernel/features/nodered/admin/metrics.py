@@ -7,7 +7,7 @@ import socket
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest
 from vgd_kernel.features.nodered.runtime import Runtime
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 from vgd_kernel.services.telemetry.exposition import CONTENT_TYPE, expose
 from vgd_kernel.services.telemetry.readings import process_samples, run_samples, served_samples
 from vgd_kernel.services.telemetry.snapshot import Sample
@@ -27,6 +27,3 @@ async def report(api: AdminApi, request: AdminRequest) -> Answer:
     """Return the metrics of now; the flow is named as its file."""
     samples = await runtime_samples(api.files.flows.name, api.runtime)
     return 200, (("Content-Type", CONTENT_TYPE),), expose(samples)
-
-
-__all__ = ("report", "runtime_samples")

@@ -16,7 +16,8 @@ from vgd_kernel.features.nodered.admin.table import METRICS, ROUTES, WELCOME, Ad
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.network import MessageSocket
-from vgd_kernel.services.network.asgi import Answer, Receive, Serve
+from vgd_kernel.services.network.answers import Answer, Receive
+from vgd_kernel.services.network.asgi import Serve
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.query import parse_query
 from vgd_kernel.services.network.requests import read_headers
@@ -195,6 +196,3 @@ def _unchanged(answer: Answer, request: AdminRequest) -> Answer:
     tags = {tag.strip() for tag in str(known).split(",")}
     kept = tuple((name, value) for name, value in answer[1] if name == "ETag")
     return (304, kept, b"") if kept and (kept[0][1] in tags or "*" in tags) else answer
-
-
-__all__ = ("AdminMount",)

@@ -174,6 +174,3 @@ def _help(type_name: str, cls: type[Node]) -> str:
     name = html.escape(type_name, quote=True)
     text = inspect.cleandoc(cls.__doc__ or "").replace("</script", "<\\/script")
     return f'<script type="text/markdown" data-help-name="{name}">\n{text}\n</script>'
-
-
-__all__ = ("CORE", "NodeSet", "node_sets", "set_page")

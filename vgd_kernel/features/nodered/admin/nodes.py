@@ -17,7 +17,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.node_sets import CORE, NodeSet, set_page
 from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError, RefusedError
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 logger = logging.getLogger(__name__)
 
@@ -187,16 +187,3 @@ def _refuse_off(api: AdminApi, what: str, types: Iterable[str]) -> NoReturn:
         f"Cannot disable {what}: nodes from installed packages are always enabled. Uninstall the "
         "package to remove them."
     )
-
-
-__all__ = (
-    "get_all",
-    "get_messages",
-    "get_module",
-    "get_set",
-    "install",
-    "put_module",
-    "put_set",
-    "refuse_used_module",
-    "uninstall",
-)

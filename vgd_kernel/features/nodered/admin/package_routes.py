@@ -50,6 +50,3 @@ async def identify(access: Access, scope: Any) -> dict[str, Any]:
     except RefusedError as error:
         return {"status": 403, "text": str(error)}
     return {"scope": ["*"]} if user is None else {"scope": user.permissions, "user": user.as_json()}
-
-
-__all__ = ("identify", "resources")

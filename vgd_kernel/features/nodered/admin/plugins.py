@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer, json_answer
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 
 async def get_all(api: AdminApi, request: AdminRequest) -> Answer:
@@ -16,6 +16,3 @@ async def get_all(api: AdminApi, request: AdminRequest) -> Answer:
 async def get_messages(api: AdminApi, request: AdminRequest) -> Answer:
     """Return the catalogue of translations, which is empty."""
     return json_answer({})
-
-
-__all__ = ("get_all", "get_messages")

@@ -14,7 +14,7 @@ from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.json_text import read_json, write_json
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 from vgd_kernel.services.network.query import parse_query
 
 LIMIT_BYTES = 200 * 1024 * 1024
@@ -136,16 +136,3 @@ def tagged(status: int, kind: str, body: bytes) -> Answer:
     digest = hashlib.sha1(body, usedforsecurity=False).digest()
     tag = f'W/"{len(body):x}-{base64.b64encode(digest).decode()[:_HASH_CHARACTERS]}"'
     return status, (("Content-Type", kind), ("ETag", tag)), body
-
-
-__all__ = (
-    "LIMIT_BYTES",
-    "AdminRequest",
-    "User",
-    "empty_answer",
-    "error_answer",
-    "html_answer",
-    "json_answer",
-    "status_answer",
-    "tagged",
-)

@@ -21,12 +21,12 @@ from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles
 from vgd_kernel.features.nodered.runtime.entry_texts import EntryTexts
 from vgd_kernel.features.nodered.settings import LoginFunctions, ServeSettings
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.front import Front
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.layers import as_prefix
-from vgd_kernel.system.http import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.community.palette.manager import PaletteManager
@@ -165,6 +165,3 @@ class _Nothing:
 
     def find_socket(self, scope: object) -> None:
         """Return nothing."""
-
-
-__all__ = ("ServedRuntime",)

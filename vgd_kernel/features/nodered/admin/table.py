@@ -25,7 +25,7 @@ from vgd_kernel.features.nodered.admin import (
 )
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 Handler = Callable[[AdminApi, AdminRequest], Awaitable[Answer]]
 
@@ -101,5 +101,3 @@ WELCOME = AdminRoute("GET", "/", None, welcome.show)
 
 METRICS = AdminRoute("GET", "/metrics", "diagnostics.read", metrics.report)
 """Asked when no flow answers: many flows serve metrics of their own there."""
-
-__all__ = ("METRICS", "ROUTES", "WELCOME", "AdminRoute", "Handler")

@@ -7,7 +7,7 @@ from typing import Any
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 _NOBODY = "_"
 
@@ -53,6 +53,3 @@ def _merged(old: dict[str, Any], given: dict[str, Any]) -> dict[str, Any]:
         else:
             made[key] = value
     return made
-
-
-__all__ = ("read", "update")

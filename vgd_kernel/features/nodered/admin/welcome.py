@@ -6,7 +6,7 @@ import html
 
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer
-from vgd_kernel.services.network.asgi import Answer
+from vgd_kernel.services.network.answers import Answer
 
 _PAGE = (
     '<!DOCTYPE html>\n<html lang="en">\n<head><meta '
@@ -32,6 +32,3 @@ async def show(api: AdminApi, request: AdminRequest) -> Answer:
         "url": f"{api.scheme}://{host}{root}",
     }
     return html_answer(_PAGE.format(**{key: html.escape(text) for key, text in shown.items()}))
-
-
-__all__ = ("show",)

@@ -329,6 +329,3 @@ def _log_to_terminal(*, as_json: bool) -> None:
     handler = logging.StreamHandler(sys.stdout)
     handler.setFormatter(JsonLines() if as_json else _Lines())
     logging.basicConfig(level=logging.INFO, handlers=[handler])
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -107,6 +107,3 @@ def _with_marks(entry: Entry, names: Iterable[str]) -> Entry:
     own = {key: value for key, value in own.items() if key not in ("secrets", "secretsOf")}
     rest = {key: value for key, value in entry.items() if key != "vgd"}
     return {**rest, "vgd": own} if own else rest
-
-
-__all__ = ("DraftSecrets", "for_canvas", "from_canvas")

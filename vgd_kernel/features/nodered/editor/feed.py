@@ -141,6 +141,3 @@ class Feed:
             "message": message,
             "rev": runtime.revision,
         }
-
-
-__all__ = ("PERMISSIONS", "Feed")

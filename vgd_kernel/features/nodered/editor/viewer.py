@@ -76,6 +76,3 @@ class Viewer(Inspection):
     def _send(self, node: str, msg: Message) -> None:
         self.retention.renew()
         self.running().inject(node, msg)
-
-
-__all__ = ("REFS_PER_PROCESS", "Viewer")

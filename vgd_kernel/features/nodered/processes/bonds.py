@@ -182,6 +182,3 @@ def _name(entry: Entry) -> str:
     kind = "subflow" if entry["type"].startswith(SUBFLOW_PREFIX) else entry["type"]
     name = entry.get("name") or entry.get("label") or entry["id"]
     return f'the tab "{name}"' if kind == "tab" else f'the {kind} node "{name}"'
-
-
-__all__ = ("LOOSE", "Bond", "Bonds")

@@ -217,6 +217,3 @@ class Child:
             shown = Encoded(topic) if isinstance(topic, dict) else topic
             msg = {} if topic is UNDEFINED else {"topic": shown}
             observe(DebugMessage(node, name, msg, Encoded(value), *rest))
-
-
-__all__ = ("Child", "Parent")

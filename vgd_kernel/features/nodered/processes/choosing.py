@@ -29,6 +29,3 @@ def further_processes(
     if why:
         logger.warning("All tabs run in one process: %s", why)
     return 0
-
-
-__all__ = ("further_processes",)

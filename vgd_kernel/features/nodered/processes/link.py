@@ -107,6 +107,3 @@ class Link(asyncio.Protocol):
 
 def _ended() -> LinkError:
     return LinkError("it has exited")
-
-
-__all__ = ("Link", "LinkError")

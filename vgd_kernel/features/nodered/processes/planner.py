@@ -171,6 +171,3 @@ def _labels(tabs: Sequence[str], entries: Mapping[str, Entry]) -> str:
     if len(tabs) > _NAMED_TABS:
         names.append(f"{len(tabs) - _NAMED_TABS} more")
     return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
-
-
-__all__ = ("MAIN", "ProcessPlan", "plan_processes")

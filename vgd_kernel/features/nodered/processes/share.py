@@ -214,6 +214,3 @@ class LinkLog(logging.Handler):
         if not self._loop.is_closed():
             text = self.format(record)
             self._loop.call_soon_threadsafe(self._link.tell, "log", record.levelno, text)
-
-
-__all__ = ("Equip", "LinkLog", "Share")

@@ -338,6 +338,3 @@ class SpreadRun:
                     around.append(nodes[around[-1]].container)
                 if changes.everything or not restarted.isdisjoint(around):
                     self._main.contexts.forget_node(id, node.container)
-
-
-__all__ = ("Processes", "SpreadRun")

@@ -156,6 +156,3 @@ class Changes:
             if is_leaving:
                 _left_behind(key, error)
             return None
-
-
-__all__ = ("Changes", "Value", "owners_of", "park", "put", "take")

@@ -301,6 +301,3 @@ class _FarSocket:
         while (data := await self.inbox.get()) is not None:
             yield data
             self.inbox.task_done()
-
-
-__all__ = ("FarRoutes", "FarServer")

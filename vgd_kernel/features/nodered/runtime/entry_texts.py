@@ -316,6 +316,3 @@ def _share_ids(wires: Any, texts: dict[str, str]) -> None:
     for targets in wires if isinstance(wires, list) else ():
         if isinstance(targets, list):
             targets[:] = [texts.setdefault(t, t) if t.__class__ is str else t for t in targets]
-
-
-__all__ = ("MOST_BYTES", "EntryTexts", "SharedValues", "accepted", "read_entries")

@@ -26,6 +26,3 @@ class NotFoundError(RefusedError):
     def __init__(self, text: str) -> None:
         """Keep the text."""
         super().__init__(text, status=404, code="not_found")
-
-
-__all__ = ("NotFoundError", "RefusedError")

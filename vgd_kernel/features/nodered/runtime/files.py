@@ -268,6 +268,3 @@ def _bytes_of(path: Path) -> bytes | None:
         raise PlatformError(
             f"Could not read {path}: {error.strerror}. Check the file's owner and permissions."
         ) from None
-
-
-__all__ = ("DEFAULT_NAME", "RuntimeFiles", "backup_of")

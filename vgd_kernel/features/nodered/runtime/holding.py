@@ -70,6 +70,3 @@ class FlowsHold:
         if self._file is not None:
             delete_locked(self._path, self._file)
             self._file = None
-
-
-__all__ = ("FlowsHold", "ServedElsewhereError")

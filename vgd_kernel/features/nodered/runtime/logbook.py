@@ -105,6 +105,3 @@ class Logbook:
         plan = run.plan_of(id) if run is not None else None
         entry = self._runtime.entry(id) if plan is None else plan.entry
         return f"[{id}] " if entry is None else f"[{entry['type']}:{entry.get('name') or id}] "
-
-
-__all__ = ("Logbook", "NoticeObserver", "Observer")

@@ -128,6 +128,3 @@ def copy_with(source: BinaryIO, target: BinaryIO, texts: Iterable[tuple[bytes, b
     target.write(window)
     shutil.copyfileobj(source, target, PIECE)
     return True
-
-
-__all__ = ("common_ends", "copy_with", "few_changes", "rewritten")

@@ -113,6 +113,3 @@ def _read(file: Path) -> dict[str, Any]:
             f"Could not read {file}: {error.strerror}. Check its permissions."
         ) from None
     return value if isinstance(value, dict) else {}
-
-
-__all__ = ("Project", "find_project")

@@ -536,6 +536,3 @@ class HeldFlows:
 
 def _by_id(entries: Sequence[Entry]) -> dict[str, Entry]:
     return {entry["id"]: entry for entry in entries}
-
-
-__all__ = ("DeployKind", "Runtime", "State")

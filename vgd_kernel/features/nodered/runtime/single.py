@@ -182,6 +182,3 @@ def _tab_of(id: str, flow: Mapping[str, Any]) -> Entry:
         tab["label"] = flow["label"]
     tab.update({name: flow[name] for name in _TAB_FIELDS if name in flow})
     return tab
-
-
-__all__ = ("GLOBAL", "add_flow", "change_flow", "read_flow", "remove_flow")

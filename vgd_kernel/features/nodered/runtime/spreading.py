@@ -36,6 +36,3 @@ class Spreading(Protocol):
 
     def describe(self) -> dict[str, Any]:
         """Return the further processes with their tabs, and why tabs stay together; JSON data."""
-
-
-__all__ = ("Spreading",)

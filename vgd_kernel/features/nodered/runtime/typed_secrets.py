@@ -64,6 +64,3 @@ def _is_typed(variable: Any) -> bool:
         return False
     value = variable.get("value")
     return isinstance(variable.get("name"), str) and is_literal(value) and not references_in(value)
-
-
-__all__ = ("as_credentials", "runs_on_node_red")

@@ -137,6 +137,3 @@ class Vault:
         made = secrets.token_hex(32)
         self._files.remember(GENERATED, made)
         return made
-
-
-__all__ = ("GENERATED", "CredentialsError", "Vault")

@@ -66,6 +66,3 @@ def _back_up(stored: dict[str, Any], newer: dict[str, Any], files: RuntimeFiles)
             "The state file replaces context values that Node-RED stored. They are saved in %s.",
             backup,
         )
-
-
-__all__ = ("adopt_state",)

@@ -92,6 +92,3 @@ def _changed(path: str, value: Any) -> Iterator[str]:
             yield from _changed(f"{path}.{key}", item)
     elif value not in _WITHOUT_EFFECT.get(path, ()):
         yield path
-
-
-__all__ = ("NODE_SETTINGS", "check_coverage")

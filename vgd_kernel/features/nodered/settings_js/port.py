@@ -238,6 +238,3 @@ async def _redirect_to_https(scope: Any, receive: Receive, send: Send, proceed: 
     await send_answer(
         send, (302, [("Location", f"https://{request['hostname']}{request['url']}")], b"")
     )
-
-
-__all__ = ("PortSettings",)

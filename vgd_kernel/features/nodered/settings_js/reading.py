@@ -208,14 +208,3 @@ def _search(file: Path, guards: tuple[str, ...]) -> list[str]:
 
     named = [guard for guard in guards if is_named(guard)]
     return named or (["settings from another file"] if _OWN_MODULE.search(text) else [])
-
-
-__all__ = (
-    "CODE",
-    "GuardError",
-    "SettingsJs",
-    "as_list",
-    "evaluate",
-    "has_code",
-    "read_settings_js",
-)

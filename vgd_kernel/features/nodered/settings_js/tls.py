@@ -79,6 +79,3 @@ def _from_pfx(data: bytes, passphrase: bytes) -> bytes:
         raise ValueError("its pfx lacks a key or a certificate")
     private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
     return private + b"".join(each.public_bytes(Encoding.PEM) for each in (certificate, *chain))
-
-
-__all__ = ("configure",)

@@ -20,11 +20,11 @@ from vgd_kernel.features.nodered.settings_js.reading import (
     has_code,
 )
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.model.module_rules import ModuleRules
 from vgd_kernel.services.network.basic_auth import BasicAuth
 from vgd_kernel.services.network.layers import as_prefix
 from vgd_kernel.settings import Settings, change_environment
-from vgd_kernel.system.http import is_loopback
 
 logger = logging.getLogger(__name__)
 
@@ -262,13 +262,3 @@ def user_settings(js: SettingsJs, settings: Settings) -> UserSettings:
         rules,
         has_unlisted_globals=is_unlisted,
     )
-
-
-__all__ = (
-    "apply_settings_js",
-    "basic_auth",
-    "cors_needs_nodejs",
-    "cors_table",
-    "function_modules",
-    "user_settings",
-)

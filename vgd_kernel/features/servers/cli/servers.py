@@ -76,6 +76,3 @@ def run(arguments: argparse.Namespace) -> int:
     if group["problem"]:
         say(f"vgd: {group['problem']}", error=True)
     return 1 if group["problem"] else 0
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

@@ -192,6 +192,3 @@ class SeatKeeper(PlatformKeeper):
     def _free_seat(self) -> None:
         if self._seat_lock is not None:
             self._seat_lock.close()
-
-
-__all__ = ("SeatKeeper",)

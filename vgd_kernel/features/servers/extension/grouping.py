@@ -9,7 +9,6 @@ import sqlite3
 import time
 
 from vgd_kernel.app import Platform
-from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.servers import leaving
 from vgd_kernel.features.servers.errors import GroupError
 from vgd_kernel.features.servers.extension.leading import GroupKeeper
@@ -17,6 +16,7 @@ from vgd_kernel.features.servers.member import Member
 from vgd_kernel.features.servers.replica import NOTHING
 from vgd_kernel.features.servers.seat import Address
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.process import last_lines
 
 FOUNDING_LIMIT_S = 25.0
@@ -155,14 +155,3 @@ async def _listens(address: Address) -> bool:
         writer.transport.abort()
         return True
     return False
-
-
-__all__ = (
-    "begin_group",
-    "forget",
-    "reaches_majority",
-    "remove_others",
-    "remove_server",
-    "retire",
-    "take_what_is_here",
-)

@@ -21,7 +21,6 @@ from vgd_server.forwarding import ELECTION_POLL_S, ELECTION_WAIT_S, ElsewhereErr
 
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import parts
-from vgd_kernel.features.deployments.lease import boot_clock
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.servers.campaign import Leader
 from vgd_kernel.features.servers.gate import Tunnel
@@ -37,6 +36,7 @@ from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.identity import KEY
 from vgd_kernel.settings import Settings, identity_folder, secrets_folder, security_folder
+from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.files import write_private
 
 logger = logging.getLogger("vgd_server.leading")  # logging configurations name it
@@ -249,6 +249,3 @@ def _import_ahead() -> None:
     """Import what a leader needs while this server follows, so that a takeover does not wait."""
     list(parts("server"))
     import_distributed()
-
-
-__all__ = ("GroupKeeper",)

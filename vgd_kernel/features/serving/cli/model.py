@@ -215,6 +215,3 @@ def _token(file: Path | None) -> str:
             f"The token in {file} has {len(token)} characters; at least 16 are required."
         )
     return token
-
-
-__all__ = ("HELP", "NAME", "PERMISSION", "add_arguments", "run")

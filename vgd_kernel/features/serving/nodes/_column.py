@@ -60,6 +60,3 @@ def _cell(value: Any, answer: Prediction) -> Any:
     """Unwrap the single value of a tensor's row."""
     is_wrapped = answer.model_type != "python" and isinstance(value, list) and len(value) == 1
     return value[0] if is_wrapped else value
-
-
-__all__ = ("CHUNK_ROWS", "predict_column")

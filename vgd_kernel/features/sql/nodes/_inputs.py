@@ -105,6 +105,3 @@ class InputTables:
         if not is_table(msg.get("payload")):
             raise MessageError(f"The payload for {name} must be a table or a list of objects.")
         return name
-
-
-__all__ = ("InputTables",)

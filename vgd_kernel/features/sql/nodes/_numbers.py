@@ -64,6 +64,3 @@ def _stored_as_numbers(frame: Any, sql: str, database: Database, stored: list[An
         inserted_names(sql, database.engine, tables, incoming)
     )
     return {name for name, type in types.items() if NUMERIC.match(type)}
-
-
-__all__ = ("typed_payload",)

@@ -262,6 +262,3 @@ def _table_files(root: Path) -> Iterator[str]:
                 folders.append(folder / item.name)
             elif name.endswith(SUFFIXES) and not name.endswith((".flow.json", ".canvas.json")):
                 yield (folder / item.name).as_posix()
-
-
-__all__ = ("TablePreviews",)

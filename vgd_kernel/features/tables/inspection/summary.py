@@ -139,6 +139,3 @@ def _histogram(present: pd.Series[Any], kind: str) -> dict[str, Any]:
         for place, count in enumerate(np.bincount(places, minlength=BARS))
     ]
     return {"bars": bars, "range": f"{label(low)} to {label(high)}"}
-
-
-__all__ = ("cell_text", "frequent_values", "summarise", "type_of")

@@ -247,6 +247,3 @@ def _label(node: NodePlan) -> str:
 def _columns(msg: Mapping[str, Any]) -> tuple[Any, ...]:
     payload: Any = msg.get("payload")
     return tuple(payload.columns) if is_table(payload) else ()
-
-
-__all__ = ("LastMessages", "UnapprovedAddressError", "Upstream", "is_table", "senders_of")

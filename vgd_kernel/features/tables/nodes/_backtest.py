@@ -165,6 +165,3 @@ class Backtest:
 def _pair(method: str, naive: str) -> str:
     """Return the key of a method's errors beside those of a naive method."""
     return method if naive == "last" else f"{method} against {naive}"
-
-
-__all__ = ("Backtest", "Candidates", "Estimate")

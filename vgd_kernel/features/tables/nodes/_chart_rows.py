@@ -289,6 +289,3 @@ def guesses_of(value: Any, chart: Chart) -> dict[str, str]:
     whole = _prepared(_with_numbers(to_frame(value), chart)[0], chart)[1]
     fields = ("summary", "value", "latitude", "longitude", "region")
     return {field: getattr(whole, field) for field in fields if getattr(whole, field)}
-
-
-__all__ = ("MOST_POINTS", "express_code", "figure_of", "guesses_of", "plain_rows")

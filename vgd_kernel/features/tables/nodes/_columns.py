@@ -292,30 +292,3 @@ def looks_like_durations(table: Table, name: str) -> bool:
     if table.frame is None or table.kind(name) != "text":
         return False
     return bool(functions()["is_clock_text"](table.frame[name]))
-
-
-__all__ = (
-    "LongInteger",
-    "bad_rows",
-    "cells",
-    "comparable",
-    "converted",
-    "dates",
-    "exact_numbers",
-    "is_category",
-    "is_decimal",
-    "is_free_text",
-    "looks_like_durations",
-    "looks_like_numbers",
-    "numbers",
-    "parsed_dates",
-    "read_date",
-    "read_duration",
-    "read_number",
-    "read_truth",
-    "row_name",
-    "stray_word_columns",
-    "texts",
-    "time_values",
-    "without_fractions",
-)

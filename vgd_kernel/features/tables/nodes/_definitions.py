@@ -43,6 +43,3 @@ def _statements(module: ModuleType) -> dict[str, tuple[str, list[str]]]:
             names, ("\n".join(lines[node.lineno - 1 : node.end_lineno]), used)
         )
     return statements
-
-
-__all__ = ("definitions",)

@@ -367,6 +367,3 @@ def _among(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
     if len(filled) == len(items):
         return among
     return operate(scope, "or", [among, is_empty(scope, [value])])
-
-
-__all__ = ("ExpressionText", "condition", "operate", "value_of")

@@ -417,5 +417,3 @@ TERMS = (
     *(Term(word) for word in WORDS),
 )
 """What the form completes."""
-
-__all__ = ("FUNCTIONS", "TERMS", "call", "check_pattern", "is_empty")

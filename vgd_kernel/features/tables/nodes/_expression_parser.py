@@ -254,15 +254,3 @@ class _Parser:
                 raise self._unexpected("Expected a comma or a closing parenthesis.")
             items.append(self._deeper(self._expression))
         return tuple(items), closing.span
-
-
-__all__ = (
-    "MOST_CHARACTERS",
-    "MOST_LEVELS",
-    "WORDS",
-    "Span",
-    "Syntax",
-    "parse",
-    "with_variables",
-    "wrong",
-)

@@ -343,6 +343,3 @@ class Scope:
         elif value.kind == "date" and kind == "number":
             advice = "Extract a part of it, such as year(…)."
         return self.wrong(f"Expected {_NOUNS[kind]} but got {seen}", advice, value.span)
-
-
-__all__ = ("Binding", "Scope", "Value", "constant")

@@ -72,6 +72,3 @@ class Extremes:
         data["block"] = [[]] * 4
         if len(blocks) >= RECURRENCES:
             data["recurring"] = [sorted(track)[-RECURRENCES] for track in zip(*blocks, strict=True)]
-
-
-__all__ = ("Extremes",)

@@ -342,18 +342,3 @@ def as_text(value: Any) -> Any:
     if isinstance(value, (datetime.datetime, datetime.date)):
         return value.isoformat()
     return None if isinstance(value, float) and not math.isfinite(value) else value
-
-
-__all__ = (
-    "COLORS",
-    "WEIGHT",
-    "Chart",
-    "Json",
-    "Kind",
-    "Row",
-    "Summary",
-    "as_text",
-    "complete_for_rows",
-    "completed",
-    "draw",
-)

@@ -183,6 +183,3 @@ def shape_code(
     if frame is not None:
         frame = shape_frame(frame, columns=columns, types=kinds, index=index)
     return PandasCode([f"{result} = {code}"], frame)
-
-
-__all__ = ("column_types", "names", "rows_code", "shape_code", "shape_frame", "to_frame")

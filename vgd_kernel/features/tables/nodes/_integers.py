@@ -133,6 +133,3 @@ def _warn(table: Table, subject: str) -> None:
         f"{subject} produces integers larger than 9.2e18, which cannot be stored exactly. They "
         "are rounded to about 15 digits."
     )
-
-
-__all__ = ("LARGEST", "bound_of", "fitting", "magnitude", "operand", "warn_if_rounded")

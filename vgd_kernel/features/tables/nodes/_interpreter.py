@@ -104,6 +104,3 @@ def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
     raise PlatformError(
         f"A table step generated {ast.unparse(node)}, which is not allowed in steps."
     )
-
-
-__all__ = ("work_out",)

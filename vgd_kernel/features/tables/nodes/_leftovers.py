@@ -21,6 +21,3 @@ def warn_of_leftovers(ctx: Context, count: Callable[[], int], noun: str, advice:
                 ctx.log(f"The job ended with {held} still waiting here. {advice}", level="warn")
 
     ctx.on_close(check)
-
-
-__all__ = ("warn_of_leftovers",)

@@ -107,15 +107,3 @@ async def before_write(ctx: Context, name: str) -> None:
     """See `Planner.before_write`."""
     if name and (planner := planner_of(ctx)):
         await planner.before_write(ctx, name)
-
-
-__all__ = (
-    "Planner",
-    "Waiting",
-    "Write",
-    "before_write",
-    "hold",
-    "planner_of",
-    "scan_or_read",
-    "streaming",
-)

@@ -178,6 +178,3 @@ def _thinned(values: list[tuple[float, float]]) -> list[tuple[float, float]]:
     parts = (values[max(0, end - size) : end] for end in range(len(values), 0, -size))
     points = dict(tuple(map(median, zip(*part, strict=True))) for part in parts)
     return sorted(points.items())
-
-
-__all__ = ("FEWEST", "LARGEST", "WARMUP", "Outlook", "Series", "baseline_of", "score_of")

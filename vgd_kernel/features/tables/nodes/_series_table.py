@@ -138,6 +138,3 @@ class SeriesTable:
 
 def _are_years(times: Any) -> bool:
     return times.dtype.kind in "iuf" and bool(times.dropna().between(1500, 2200).all())
-
-
-__all__ = ("Points", "SeriesTable")

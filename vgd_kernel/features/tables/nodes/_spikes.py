@@ -74,6 +74,3 @@ class Spikes:
             return False
         share: float = max(0.0, data["share"] - BY_CHANCE / min(data["count"], MEMORY))
         return score_of(size, max(data["background"], default=0.0)) > (share / STEADY_SHARE) ** 2
-
-
-__all__ = ("EPISODE_GAP", "Spikes")

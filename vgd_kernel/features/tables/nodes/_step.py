@@ -236,6 +236,3 @@ def _plain(table: Table) -> str:
 
 def _name(label: Any) -> str:
     return " ".join(map(str, label)).strip() if isinstance(label, tuple) else str(label)
-
-
-__all__ = ("ColumnNames", "TableStep", "add_warnings", "step_spec")

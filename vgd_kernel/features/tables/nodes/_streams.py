@@ -248,6 +248,3 @@ def _seconds(value: Any, path: str) -> float:
             f"msg.{path} is {'missing' if value is None else shortened(value)}; expected a date, "
             "an ISO 8601 string or milliseconds since 1970. Convert it, or clear the Time field."
         ) from None
-
-
-__all__ = ("MOST_KEYS", "STREAM_FORM", "StreamNode")

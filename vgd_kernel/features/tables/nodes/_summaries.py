@@ -113,6 +113,3 @@ def _summarised(table: Table, name: str, function: str, field: str) -> str:
         return comparable(table, name, field)
     picks_category = function in ("first", "last") and is_category(table, name)
     return table.column(name) + ('.astype("object")' if picks_category else "")
-
-
-__all__ = ("METHODS", "SUMMARY_LABELS", "Aggregation", "Summary", "aggregated")

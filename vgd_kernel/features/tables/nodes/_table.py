@@ -198,21 +198,3 @@ def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
     if near:
         action = "Did you mean " + " or ".join(f'"{folded[key]}"' for key in near) + "?"
     return FieldError(f'The table has no column "{name}". {expected}. {action}', field=field)
-
-
-__all__ = (
-    "OUTPUT_COLOR",
-    "SOURCE_COLOR",
-    "TABLE_COLOR",
-    "Kind",
-    "PandasCode",
-    "Table",
-    "WritesPandas",
-    "counted",
-    "keywords",
-    "kind_of",
-    "literal",
-    "no_column",
-    "one_or_list",
-    "quoted",
-)

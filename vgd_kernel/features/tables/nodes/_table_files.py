@@ -95,15 +95,3 @@ def locator(ctx: Context, access: Access = "read") -> Callable[[str], str]:
         return name if "://" in name or name.startswith("~") else place(name)
 
     return locate
-
-
-__all__ = (
-    "AS_TEXT",
-    "ENCODINGS",
-    "S3_FORM",
-    "SEPARATORS",
-    "TableFileNode",
-    "locator",
-    "name_of",
-    "separator_of",
-)

@@ -71,6 +71,3 @@ def groups_in_order(table: Table, keys: Sequence[str]) -> str:
         rank = _rank_helper(table, text_keys)
         return f"sort_groups({table}, {literal(list(keys))}, {literal(text_keys)}, rank={rank})"
     return table.name
-
-
-__all__ = ("groups_in_order", "sort_key", "sorted_rows")

@@ -26,6 +26,3 @@ def summarize(warnings: Iterable[str]) -> list[str]:
     for first, *others in groups.values():
         lines += [f"{first} ({len(others):,} more like this.)"] if others[1:] else [first, *others]
     return lines
-
-
-__all__ = ("pattern_of", "summarize")

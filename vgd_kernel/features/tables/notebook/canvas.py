@@ -20,6 +20,3 @@ def attach(desk: Desk) -> None:
         lambda: flow.registry, last, process_environment, desk.secrets.give, desk.services
     )
     desk.questions.add(tables.questions())
-
-
-__all__ = ("attach",)

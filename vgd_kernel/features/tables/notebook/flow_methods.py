@@ -48,6 +48,3 @@ class FlowScripts(BaseFlow):
                 if style == "pandas":
                     raise
         return super().to_python()
-
-
-__all__ = ("FlowScripts",)

@@ -73,6 +73,3 @@ def _broken(line: str, node: ast.expr | ast.keyword, column: int, indent: str) -
         for lead, part in parts
     )
     return f"{head}\n{''.join(rows)}{indent}{text[-1]}"
-
-
-__all__ = ("wrapped",)

@@ -343,6 +343,3 @@ def _reserved() -> frozenset[str]:
     from vgd_kernel.features.tables.nodes._formats import script_reading, script_writing  # heavy
 
     return _TAKEN.union(vars(script_reading), vars(script_writing), _helpers.names())
-
-
-__all__ = ("is_of_tables", "pandas_script")

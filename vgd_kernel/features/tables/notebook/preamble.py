@@ -60,6 +60,3 @@ def _is_never_true(test: ast.expr, literals: Set[object]) -> bool:
         case ast.Compare(ast.Name("function"), [ast.In()], [ast.Tuple() as names]):
             return literals.isdisjoint(ast.literal_eval(names))
     return False
-
-
-__all__ = ("preamble",)

@@ -301,6 +301,3 @@ def _report(table: LazyTable, msg: Message) -> None:
             )
         else:
             origin.ctx.status("green", "dot", text)
-
-
-__all__ = ("Link", "begin", "load_sources")

@@ -320,6 +320,3 @@ def _may_be_value(cell: str) -> bool:
     cell = unicodedata.normalize("NFKC", cell)
     is_time = bool(re.search(r"\d:\d\d|^-?P-?\d", cell))
     return is_time or cell.lower() in _NOT_TEXT or looks_like_number(cell) or looks_like_date(cell)
-
-
-__all__ = ("scan_delimited",)

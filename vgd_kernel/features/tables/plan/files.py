@@ -104,14 +104,3 @@ class Scan:
     rows: int
     first_rows: int
     checksums: Mapping[File, int] = field(default_factory=dict)
-
-
-__all__ = (
-    "SAMPLE_ROWS",
-    "ChangedError",
-    "File",
-    "NotScannedError",
-    "Scan",
-    "options_key",
-    "wait_for_next_timestamp",
-)

@@ -66,6 +66,3 @@ class RegularShapes:
             self._lines |= new
             self._cells |= cells
         return True
-
-
-__all__ = ("RegularShapes", "distinct_shapes")

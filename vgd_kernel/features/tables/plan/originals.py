@@ -90,6 +90,3 @@ class Originals:
         if checksum != self._checksums.get(file):
             file.check()
         return target
-
-
-__all__ = ("Originals",)

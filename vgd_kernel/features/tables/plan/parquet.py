@@ -129,6 +129,3 @@ def _excerpt(source: Any, nulls: Sequence[int]) -> Any:
             pa.concat_arrays([column, value, pa.nulls(1, column.type) if null_count else value])
         )
     return pa.table(columns, schema=schema)
-
-
-__all__ = ("scan_parquet",)

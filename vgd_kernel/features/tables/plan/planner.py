@@ -164,6 +164,3 @@ def _format_if_large(paths: Sequence[Path], options: Options, min_rows: int) -> 
         return ""
     is_large = round(rows * size * max(1, columns / _WIDE_COLUMNS)) >= min_rows
     return format if is_large and options.format in ("", format) else ""
-
-
-__all__ = ("LazyPlanner",)

@@ -190,6 +190,3 @@ def spool(frames: Sequence[pl.LazyFrame], scratch: Path, work: Work) -> list[Pat
     except (OSError, pl.exceptions.PolarsError) as error:
         raise QueryError(f"The query could not be started ({error}).") from None
     return results
-
-
-__all__ = ("QueryError", "close_idle", "spool")

@@ -105,6 +105,3 @@ def _write_parquet(
     with parquet.ParquetWriter(path, schema) as writer:
         for batch in batches:
             writer.write_table(pa.Table.from_pandas(plain(batch), schema, preserve_index=False))
-
-
-__all__ = ("can_stream", "stream")

@@ -77,6 +77,3 @@ def _scan(files: Sequence[File], format: str, options: Options, work: Work) -> S
         file.check()
     _recent.append((key, scan))
     return scan
-
-
-__all__ = ("plan_source",)

@@ -481,6 +481,3 @@ def _query_of(frame: pd.DataFrame, *, is_first: bool) -> Query:
         return lowering.scan(pl.from_pandas(frame).lazy(), frame)
     except (ValueError, TypeError, pa.ArrowException, pl.exceptions.PolarsError):
         raise NotLowered("One of its tables has columns that only pandas supports.") from None
-
-
-__all__ = ("LazyTable", "SourceTable", "Spooled", "StepTable", "TableFailedError")

@@ -122,6 +122,3 @@ def _below_ulimit_bytes() -> float:
     used = {psutil.RLIMIT_AS: memory.vms, psutil.RLIMIT_DATA: memory.data}
     rests = [limit - used[kind] for kind in used if (limit := process.rlimit(kind)[0]) > 0]
     return float(max(0, min(rests, default=math.inf)))
-
-
-__all__ = ("CancelledError", "OutOfMemoryError", "Work", "cgroup_limit_bytes")

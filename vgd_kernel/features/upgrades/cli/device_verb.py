@@ -111,6 +111,3 @@ def _follow(client: UpgradeCalls, id: str, *, is_quiet: bool) -> dict[str, Any]:
     except KeyboardInterrupt:
         say("The upgrade continues. To stop it, run `vgd device upgrade --cancel`.", error=True)
         raise
-
-
-__all__ = ("HELP", "PERMISSION", "VERB", "add_arguments", "run")

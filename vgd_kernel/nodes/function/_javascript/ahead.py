@@ -137,6 +137,3 @@ class Ahead:
 
 def _now_ms() -> int:
     return time.time_ns() // 1_000_000
-
-
-__all__ = ("FEWEST", "Ahead", "ahead_of")

@@ -522,6 +522,3 @@ def are_trees(msgs: Sequence[Any]) -> bool:
             return True
         level = [value for value in values if type(value) is dict or type(value) is list]
     return True
-
-
-__all__ = ("Border", "are_held_twice", "are_trees", "border_of", "flat_part", "merged")

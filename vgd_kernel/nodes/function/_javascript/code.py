@@ -241,20 +241,3 @@ def definition(key: str, spec: Mapping[str, Any], config: Function, *, waits: bo
         spec = {**spec, "lines": [len(_LINE_END.split(getattr(config, name))) for name in CODES]}
     given = (key, spec, apart, code)
     return f"__vgd.define({', '.join(map(json.dumps, given))}); 0"
-
-
-__all__ = (
-    "CODES",
-    "LOAD_S",
-    "JavaScriptError",
-    "changes_globals",
-    "check",
-    "check_modules",
-    "definition",
-    "faults",
-    "findings",
-    "may_wait",
-    "modules_to_load",
-    "runs_in_nodejs",
-    "unloadable",
-)

@@ -281,5 +281,3 @@ TwinOf = Callable[[JavaScriptFunction], CompanionFunction]
 
 _SHARED: dict[str, Shared] = {}
 """By the id of the run."""
-
-__all__ = ("CompanionFunction", "Shared", "TwinOf", "twin_of")

@@ -173,6 +173,3 @@ _NO_JSONATA = "JSONata would run outside the sandbox. Evaluate it in a change no
 
 def _refuse_jsonata(expression: str) -> None:
     raise ExpressionError(_NO_JSONATA)
-
-
-__all__ = ("ConfinedFunction",)

@@ -158,6 +158,3 @@ def _script(name: str) -> str:
 
 
 codecs.register_error("vgd.unassigned", _unassigned)
-
-
-__all__ = ("Answers", "answering", "load_prelude")

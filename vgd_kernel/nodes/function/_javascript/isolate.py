@@ -788,6 +788,3 @@ def timed_out(limit_s: float, error: NodeTimeoutError) -> dict[str, str]:
         "message": f"Error: Script execution timed out after {limit_s * 1000:.0f}ms",
         "code": "ERR_SCRIPT_EXECUTION_TIMEOUT",
     }
-
-
-__all__ = ("RUNNING", "FileFunction", "JavaScriptFunction", "carry_out")

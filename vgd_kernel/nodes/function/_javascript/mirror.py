@@ -413,6 +413,3 @@ def _graft(root: Any, keys: Keys, reference: Reference) -> bool:
     """Put a part that code holds in the place of an equal copy; False if there is none."""
     is_equal = fingerprint(paths.get(root, keys)) == reference.fingerprint
     return is_equal and paths.set(root, keys, reference.value)
-
-
-__all__ = ("ScopeMirror",)

@@ -273,15 +273,3 @@ def _only_read(before: str, source: str, end: int) -> bool:
     if _CLOSED.match(source, end):
         return not before.rstrip().endswith("(")  # (msg.a) = 1
     return _READ.match(source, end) is not None
-
-
-__all__ = (
-    "RESERVED_WORDS",
-    "MessageUse",
-    "Needs",
-    "calls_done",
-    "names_without_declaration",
-    "undeclared_names",
-    "use_of_msg",
-    "without_comments",
-)

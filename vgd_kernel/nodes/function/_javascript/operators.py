@@ -401,17 +401,3 @@ METHODS = {
 CALLED = {callee.name(name): callee.call for name, callee in (FUNCTIONS | METHODS).items()}
 CALLED["clock"] = _clock
 """What translated bodies call, by name."""
-
-
-__all__ = (
-    "CALLED",
-    "FUNCTIONS",
-    "METHODS",
-    "OPERATORS",
-    "UNCERTAIN",
-    "Callee",
-    "UncertainError",
-    "number",
-    "result",
-    "text",
-)

@@ -128,6 +128,3 @@ class References:
         if path not in self._descendants:
             return []
         return [other for other in self.by_path if other[: len(path)] == path != other]
-
-
-__all__ = ("Keys", "Reference", "References", "fingerprint", "is_mutable")

@@ -486,6 +486,3 @@ def _restored(new: Any, old: Any, original: Any, depth: int = 8) -> Any:
         for key in new.keys() & original.keys():
             new[key] = _restored(new[key], old[key], original[key], depth - 1)
     return new
-
-
-__all__ = ("LARGE", "NodeContexts", "Replica", "Replicas")

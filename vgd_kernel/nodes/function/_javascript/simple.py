@@ -140,6 +140,3 @@ class SimpleFunction(JavaScriptFunction):
                 if made is not None:
                     made["_msgid"] = id
         self._ctx.emit(result)
-
-
-__all__ = ("Simple", "SimpleFunction", "only_reads", "simple")

@@ -700,6 +700,3 @@ def _checked(name: str) -> str:
     if name in _INHERITED or name.startswith("__") or name.isdigit():
         raise UnknownError
     return name
-
-
-__all__ = ("Body", "Translation", "translated")

@@ -57,6 +57,3 @@ def _stripped(source: str, service: FindService) -> str:
     raise ExpressionError(
         f"line {place[2]}: SyntaxError: {place[1]}. Fix the TypeScript on that line."
     )
-
-
-__all__ = ("script_findings", "without_types")

@@ -88,6 +88,3 @@ def move_in(path: str, directory: str, former: dict[str, Any], variables: dict[s
         folder = RunFolder(Path(path), {Path(old): tuple(kinds) for old, kinds in former.items()})
         folder.prepare_code()
         current.folder = folder
-
-
-__all__ = ("activate", "mismatch_advice", "move_in")

@@ -104,6 +104,3 @@ def _overstep(error: BaseException, scratch: str) -> Overstep | None:
         is_own = all(place.startswith(f"{scratch}/") for place in places)
         return None if is_own and error.errno == errno.ENOENT else "files"
     return "system" if error.errno == errno.EPERM else None
-
-
-__all__ = ("describe", "is_out_of_memory", "texts_of")

@@ -276,6 +276,3 @@ class _Listing(Iterator[Any]):
 
     def close(self) -> None:
         pass
-
-
-__all__ = ("Files",)

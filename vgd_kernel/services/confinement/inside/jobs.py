@@ -199,6 +199,3 @@ def _named(name: str) -> Callable[..., Any]:
     module, _, path = name.partition(":")
     function: Any = reduce(getattr, path.split("."), importlib.import_module(module))
     return function  # type: ignore[no-any-return]  # the platform named a function
-
-
-__all__ = ("FORMATTERS", "Jobs")

@@ -117,6 +117,3 @@ def _answer_from_inside(*_: object) -> bool:
         "response node.",
         "network",
     )
-
-
-__all__ = ("Link", "current_job")

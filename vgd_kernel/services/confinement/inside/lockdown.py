@@ -105,6 +105,3 @@ def _limit(memory_bytes: int, file_bytes: int) -> None:
             posix.setrlimit(name, (most, most))
         except ValueError:  # the limit is lower already
             continue
-
-
-__all__ = ("Lockdown",)

@@ -113,6 +113,3 @@ def _unresolved(host: str | bytes | None, port: Any, *_: Any, **__: Any) -> list
     """Return the name itself as its address: the platform looks it up when it connects."""
     name = host.decode() if isinstance(host, bytes) else host or "localhost"
     return [(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP, "", (name, int(port or 0)))]
-
-
-__all__ = ("RefusedError", "adopt", "watch")

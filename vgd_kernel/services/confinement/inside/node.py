@@ -221,6 +221,3 @@ def _as_lists(result: Any) -> Any:
     if is_message_list(result):
         return [_as_lists(item) for item in result]
     return result
-
-
-__all__ = ("InnerNode",)

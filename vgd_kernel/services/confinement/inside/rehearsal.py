@@ -45,6 +45,3 @@ def rehearse(lockdown: Lockdown, folder: str) -> None:
                 ours.recv(1 << 16)
     sys.stdout, sys.stderr = streams
     del sys.modules[FORMATTERS]
-
-
-__all__ = ("rehearse",)

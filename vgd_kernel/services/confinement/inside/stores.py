@@ -125,6 +125,3 @@ class _Commit:
     def __await__(self) -> Generator[None, None, None]:
         self._stores.ask("commit", self._place)
         yield
-
-
-__all__ = ("Store", "Stores")

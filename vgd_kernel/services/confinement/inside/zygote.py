@@ -133,6 +133,3 @@ class _Template:
             self._jobs.serve(layers, scratch)
         finally:
             os._exit(1)
-
-
-__all__ = ("serve",)

@@ -190,6 +190,3 @@ def told(work: Callable[..., Told]) -> Callable[..., Told]:
             return {"code": "ERR_OSSL_EVP", "message": str(error)}
 
     return answer
-
-
-__all__ = ("CIPHERS", "CURVES", "UNSUPPORTED", "CipherError", "cipher", "told")

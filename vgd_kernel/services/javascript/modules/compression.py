@@ -153,6 +153,3 @@ class Compressions:
             kind = _Whole if name.startswith("brotli") else _Packer if packs else _Unpacker
             worker = self._open[number] = kind(name, how)
         return worker.take(data, flush)
-
-
-__all__ = ("Compressions", "compression")

@@ -84,6 +84,3 @@ def power(base: bytes, exponent: bytes | None, modulus: bytes) -> Told:
     divisor = int.from_bytes(modulus)
     found = pow(int.from_bytes(base), int.from_bytes(used), divisor)
     return {"data": found.to_bytes(len(modulus)), "exponent": used}
-
-
-__all__ = ("agreed_keys", "agreed_point", "converted_point", "point", "power", "prime")

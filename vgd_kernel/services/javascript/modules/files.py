@@ -174,6 +174,3 @@ def files(name: str, *given: Any) -> dict[str, Any]:
         named += f" -> '{target}'" if target is not None else ""
         told = {"message": f"{code}: {words}, {call}{named}", "errno": -(error.errno or 0)}
         return {"error": told | {"code": code, "syscall": call} | ({"path": path} if path else {})}
-
-
-__all__ = ("files",)

@@ -76,6 +76,3 @@ def random_bytes(size: float) -> bytes:
     if size > MAX_RANDOM_BYTES:
         raise ValueError(f"At most {MAX_RANDOM_BYTES:,} random bytes can be generated at a time.")
     return secrets.token_bytes(int(size))
-
-
-__all__ = ("digest", "hkdf", "names", "pbkdf2", "random_bytes", "scrypt")

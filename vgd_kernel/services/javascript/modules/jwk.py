@@ -88,6 +88,3 @@ def jwk_of_key(text: str) -> Told:
     name = _CURVES.get(public.curve.name, public.curve.name)
     found = {"kty": "EC", "x": _text(numbers.x, length), "y": _text(numbers.y, length), "crv": name}
     return {"key": found | ({"d": _text(secret.private_value, length)} if secret else {})}
-
-
-__all__ = ("jwk_of_key", "key_of_jwk")

@@ -211,15 +211,3 @@ def crypted(
     except ValueError:
         said = "error:02000079:rsa routines::oaep decoding error"
         raise CipherError("ERR_OSSL_RSA_OAEP_DECODING_ERROR", said) from None
-
-
-__all__ = (
-    "converted",
-    "crypted",
-    "curve_of",
-    "loaded",
-    "made_keys",
-    "signed",
-    "verified",
-    "written",
-)

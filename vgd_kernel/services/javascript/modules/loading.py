@@ -114,5 +114,3 @@ _CRYPTO: Functions = {
     "sign": told(keys.signed),
     "verify": told(keys.verified),
 }
-
-__all__ = ("bundles_of", "call", "folders_of", "functions", "script")

@@ -122,6 +122,3 @@ SYSTEM_NAMES = tuple(sorted(_SYSTEM.keys() - {"errno", "signals"}))
 def system(name: str) -> Any:
     """Return what a function of the module tells."""
     return _SYSTEM[name]()
-
-
-__all__ = ("SYSTEM_NAMES", "system")

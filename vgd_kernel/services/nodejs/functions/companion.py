@@ -296,6 +296,3 @@ class FunctionCompanion:
 def _joined(lists: Sequence[str]) -> str:
     """Return lists of JSON as one."""
     return f"[{','.join(text[1:-1] for text in lists if text != '[]')}]"
-
-
-__all__ = ("FunctionCompanion",)

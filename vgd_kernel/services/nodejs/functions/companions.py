@@ -133,6 +133,3 @@ class FunctionCompanions:
         if self.palette is not None:  # also while it is empty: packages come while flows run
             folders.append(self.palette / "node_modules")
         return {*folders, *map(Path.resolve, folders)}
-
-
-__all__ = ("FunctionCompanions",)

@@ -206,6 +206,3 @@ def _is_fuller(folder: str, size_bytes: int) -> bool:
                 if size_bytes < 0 or count > _MOST_FILES:
                     return True
     return False
-
-
-__all__ = ("ENGINE_MIB", "ConfinedProcess")

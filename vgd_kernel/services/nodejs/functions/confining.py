@@ -65,6 +65,3 @@ def _layers() -> tuple[Layers, int]:
         "seccomp": "" if has_filter else "this kernel or processor does not support it",
         "bubblewrap": "JavaScript does not run inside it",
     }, version
-
-
-__all__ = ("launcher_for",)

@@ -79,6 +79,3 @@ def _read(channel: Any) -> Any:
     if not (head := channel.read(4)):
         os._exit(0)  # V8 would wait for ever at the end of the interpreter
     return msgpack.unpackb(channel.read(int.from_bytes(head, "little")))
-
-
-__all__ = ("IsolateHost",)

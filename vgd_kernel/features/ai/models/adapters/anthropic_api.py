@@ -33,6 +33,3 @@ class Adapter(Connection):
             cache_control=parameters.cache_control,
             extra_body=dict(parameters.options) or None,
         )
-
-
-__all__ = ("Adapter",)

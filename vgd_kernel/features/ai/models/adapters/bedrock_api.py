@@ -88,6 +88,3 @@ class Adapter(Connection):
         finally:
             thread.submit(chunks.close)
             thread.shutdown(wait=False)
-
-
-__all__ = ("Adapter",)

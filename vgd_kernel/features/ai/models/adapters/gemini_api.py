@@ -73,6 +73,3 @@ class Adapter(Connection):
             automatic_function_calling={"disable": True},
             http_options={"extra_body": body} if body else None,
         )
-
-
-__all__ = ("Adapter",)

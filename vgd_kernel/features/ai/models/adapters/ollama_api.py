@@ -93,6 +93,3 @@ class Adapter(Connection):
         async with aclosing(stream(turns, functions, parameters)) as chunks:
             async for chunk in chunks:
                 yield chunk
-
-
-__all__ = ("Adapter",)

@@ -91,6 +91,3 @@ class Adapter(Connection):
         )
         self.model.stream_usage = bool(parameters.stream_options)  # no argument of both APIs
         return arguments
-
-
-__all__ = ("Adapter",)

@@ -78,6 +78,3 @@ class Adapter(Connection):
         if effort := arguments.pop("reasoning_effort", default):
             arguments["reasoning"] = {"effort": effort}
         return {**arguments, **parameters.options}
-
-
-__all__ = ("Adapter",)

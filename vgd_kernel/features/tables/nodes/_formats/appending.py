@@ -129,6 +129,3 @@ def _other_notation(kind: str, rule: Rule, decimal: str) -> str:
     if kind == "date" and (rule.order or rule.doubt == "dateOrder"):
         return f"has another date format in the file than in the new rows, which use ISO. {advice}"
     return ""
-
-
-__all__ = ("append", "in_order_of")

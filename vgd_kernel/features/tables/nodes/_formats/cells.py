@@ -135,6 +135,3 @@ def unique_names(names: Sequence[str]) -> list[str]:
         taken[unique] = max(taken.get(unique, 0), 1)
         result.append(unique)
     return result
-
-
-__all__ = ("TEXT", "Cells", "Column", "column_of", "text_of", "unique_names")

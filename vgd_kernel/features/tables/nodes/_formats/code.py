@@ -255,6 +255,3 @@ def _call(start: str, path: str, arguments: dict[str, Any]) -> str:
     if len(line) <= _LINE_LENGTH:
         return line
     return "\n".join((f"{start}(", *(f"    {part}," for part in parts), ")"))
-
-
-__all__ = ("pandas_code",)

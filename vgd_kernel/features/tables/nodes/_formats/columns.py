@@ -415,17 +415,3 @@ def to_series(values: Any) -> pd.Series[Any]:
     if (zone := getattr(series.dtype, "tz", None)) and zone_name(zone) != str(zone):
         series = series.dt.tz_convert(zone_name(zone))
     return series.copy() if series.dtype.kind in "iufmM" else series  # Arrow's memory is read-only
-
-
-__all__ = (
-    "EXCUSES",
-    "NARROW",
-    "NOTHING",
-    "TRIM",
-    "UNGUARD",
-    "Typed",
-    "holds",
-    "to_series",
-    "type_column",
-    "type_columns",
-)

@@ -225,6 +225,3 @@ def _to_english(cells: pd.Series[Any]) -> list[tuple[str, str]]:
         if month and word.lower() not in (month, month[:3]):
             steps.append((rf"(^|[\d\W]){word}($|[\d\W])", rf"\1{month[:3].title()}\2"))
     return steps
-
-
-__all__ = ("MixedDatesError", "looks_like_date", "read_dates")

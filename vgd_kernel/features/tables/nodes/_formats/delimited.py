@@ -347,6 +347,3 @@ def _drop_empty_rows(cells: Cells, reading: Reading) -> None:
         cells.rows = pc.indices_nonzero(is_filled).to_numpy() + cells.rows[0]
         for column, array in zip(cells.columns, arrays, strict=True):
             setattr(column, "values" if column.texts is None else "texts", array.filter(is_filled))
-
-
-__all__ = ("MOST_COLUMNS", "SAMPLE_BYTES", "read_delimited")

@@ -56,6 +56,3 @@ def decoded(data: bytes, encoding: str, *, is_whole: bool = True) -> str:
             field="encoding",
         ) from None
     return text.lstrip("\ufeff").rstrip("\0\x1a")
-
-
-__all__ = ("decoded", "encoding_of", "report_encoding")

@@ -21,9 +21,9 @@ from vgd_kernel.features.tables.nodes._formats.columns import (
 )
 from vgd_kernel.features.tables.nodes._formats.delimited import read_delimited
 from vgd_kernel.features.tables.nodes._formats.footer import is_plain_label
-from vgd_kernel.features.tables.nodes._formats.layout import MEAN, TOTAL, filled
+from vgd_kernel.features.tables.nodes._formats.layout import filled
 from vgd_kernel.features.tables.nodes._formats.records import read_database, read_json
-from vgd_kernel.features.tables.nodes._formats.script_reading import from_arrow
+from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL, from_arrow
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
 from vgd_kernel.features.tables.nodes._formats.terms import (
     Format,
@@ -227,6 +227,3 @@ def _subtotal(number: int, label: str) -> str:
         f"Row {number} ({quoted(label)}) may be a total or subtotal but was read as data, so sums "
         'may count values twice. Exclude it with "Footer rows" or a filter.'
     )
-
-
-__all__ = ("read_file",)

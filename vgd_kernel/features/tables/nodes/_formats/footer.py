@@ -114,6 +114,3 @@ def _is_apart(rows: Sequence[Row]) -> bool:
             sizes = "".join(str(min(len(filled(row)), 2)) for row in rows[:at])
             return not re.search("20+2+0+2|^20+2$", sizes)  # else gaps are usual in this table
     return False
-
-
-__all__ = ("find_footer", "is_plain_label")

@@ -121,6 +121,3 @@ def describe(
         reading.arguments["skipfooter"] = footer
     elif footer and any(rows[len(rows) - footer :]):
         reading.has_empty_rows = True
-
-
-__all__ = ("cells_of", "describe")

@@ -13,7 +13,6 @@ from vgd_kernel.features.tables.nodes._formats.cells import text_of, unique_name
 from vgd_kernel.features.tables.nodes._formats.columns import UNGUARD
 from vgd_kernel.features.tables.nodes._formats.dates import looks_like_date
 from vgd_kernel.features.tables.nodes._formats.numbers import looks_like_number
-from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL
 from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError, quoted
 
 Row = Sequence[Any]
@@ -318,21 +317,3 @@ def column_names(header: Header, reading: Reading) -> list[str]:
 def shown(rows: Sequence[Row]) -> str:
     texts = [quoted(" ".join(text_of(row[at]) for at in filled(row)[:9])) for row in rows[:3]]
     return ", ".join(texts) + (f" and {len(rows) - 3} more rows" if rows[3:] else "")
-
-
-__all__ = (
-    "END_ROWS",
-    "MEAN",
-    "SENTENCE_WORDS",
-    "TOTAL",
-    "Header",
-    "Merge",
-    "Row",
-    "column_names",
-    "filled",
-    "find_header",
-    "is_comment",
-    "is_value",
-    "shown",
-    "value_columns",
-)

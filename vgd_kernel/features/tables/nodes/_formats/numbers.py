@@ -214,14 +214,3 @@ def _bare(texts: Any, rule: Rule) -> Any:
 
 def _other(mark: str) -> str:
     return "," if mark == "." else "."
-
-
-__all__ = (
-    "NotNumbersError",
-    "count",
-    "looks_like_number",
-    "matches",
-    "plain_fractions",
-    "read_numbers",
-    "whole_numbers",
-)

@@ -182,6 +182,3 @@ def _different(source: Source, own: list[str], first: Source, names: list[str]) 
         'columns".',
         field="joinColumns",
     )
-
-
-__all__ = ("Part", "joined", "read_parts", "read_table")

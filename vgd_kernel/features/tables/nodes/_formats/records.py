@@ -193,6 +193,3 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
     by_column = zip(*rows, strict=True) if rows else [()] * len(names)
     columns = [column_of(*each, is_exact=True) for each in zip(names, by_column, strict=True)]
     return Cells(columns, range(1, len(rows) + 1), decimal=".")
-
-
-__all__ = ("read_database", "read_json", "sql_name")

@@ -297,35 +297,3 @@ def stacked(frames: list[pd.DataFrame]) -> pd.DataFrame:
         if not all(column.between(-(2**53), 2**53).all() for column in whole):  # floats would round
             parts = [part.astype({name: object}) if name in part else part for part in parts]
     return pd.concat(parts, ignore_index=True).reindex(columns=names)
-
-
-__all__ = (
-    "DURATION",
-    "EXCUSES",
-    "MEAN",
-    "MONTH",
-    "NOTHING",
-    "SPELLED",
-    "TOTAL",
-    "as_booleans",
-    "as_dates",
-    "as_durations",
-    "as_numbers",
-    "as_texts",
-    "as_values",
-    "flat_row",
-    "from_arrow",
-    "has_only_values",
-    "in_order",
-    "local_times",
-    "may_be_footer",
-    "plain_codes",
-    "read_durations",
-    "require",
-    "require_not_utf8",
-    "require_total",
-    "row_shape",
-    "row_text",
-    "stacked",
-    "table_body",
-)

@@ -224,19 +224,3 @@ def for_excel(column: pd.Series) -> list[Any]:
                     f"characters; Excel supports at most {EXCEL_CHARACTERS:,}"
                 )
     return list(cells)
-
-
-__all__ = (
-    "EXCEL_ROWS",
-    "FORMULA",
-    "GUARD",
-    "duration_text",
-    "for_csv",
-    "json_text",
-    "plain",
-    "refuse_other_sheets",
-    "sql_name",
-    "write_rows",
-    "write_text",
-    "write_workbook",
-)

@@ -175,6 +175,3 @@ def first_rows(text: str, dialect: Dialect, most: int) -> tuple[list[list[str]],
     if _DECLARATION.match(text):
         rows[0] = []
     return rows, lines
-
-
-__all__ = ("Dialect", "dialect_of", "first_rows", "split")

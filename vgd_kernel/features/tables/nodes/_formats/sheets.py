@@ -252,6 +252,3 @@ def _recalculate_on_load(book: _Package) -> None:
     for entry in (*book.find(_LINKS, "Relationship"), *book.find(_TYPES, "Override")):
         if "calcChain.xml" in entry.toxml():
             entry.parentNode.removeChild(entry)
-
-
-__all__ = ("write_sheet",)

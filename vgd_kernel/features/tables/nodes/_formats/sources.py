@@ -296,14 +296,3 @@ def _unpacked(source: Source, scratch: Path, options: Options) -> Iterator[Sourc
             "not password-protected."
         ) from None
     yield source
-
-
-__all__ = (
-    "SUFFIXES",
-    "Source",
-    "file_system",
-    "local_files",
-    "sources_of",
-    "suffix_of",
-    "without_secrets",
-)

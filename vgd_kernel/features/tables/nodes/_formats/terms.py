@@ -211,19 +211,3 @@ def listed(names: list[str], most: int = 8) -> str:
     """Return the first names for a message."""
     more = f" and {len(names) - most:,} more" if names[most:] else ""
     return ", ".join(map(quoted, names[:most])) + more
-
-
-__all__ = (
-    "ColumnType",
-    "DateOrder",
-    "Format",
-    "Options",
-    "Outline",
-    "Reading",
-    "Rule",
-    "TableError",
-    "file_rows",
-    "listed",
-    "quoted",
-    "row_numbers",
-)

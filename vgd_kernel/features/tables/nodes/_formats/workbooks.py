@@ -159,6 +159,3 @@ def choose(name: str, names: list[str], noun: str) -> str:
     raise TableError(
         f"it has no {noun} named {quoted(name)}. Available: {listed(names)}.", field="sheet"
     )
-
-
-__all__ = ("MOST_CELLS", "choose", "read_workbook")

@@ -26,8 +26,6 @@ from vgd_kernel.features.tables.nodes._definitions import definitions
 from vgd_kernel.features.tables.nodes._formats import script_writing
 from vgd_kernel.features.tables.nodes._formats.appending import append
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
-    FORMULA,
-    GUARD,
     for_csv,
     json_text,
     plain,
@@ -290,6 +288,3 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
         lines.insert(0, f"Path({path}).parent.mkdir(parents=True, exist_ok=True)")
     imports += definitions(lines, script_writing, stored_times)
     return PandasCode(lines, imports=imports, hands_on=True)
-
-
-__all__ = ("FORMULA", "GUARD", "Style", "pandas_code", "plain", "write")

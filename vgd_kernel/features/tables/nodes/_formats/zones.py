@@ -35,6 +35,3 @@ def align_zones(frames: list[pd.DataFrame]) -> list[str]:
                 frames[at] = frames[at].copy(deep=False)
                 frames[at][name] = column.dt.tz_convert(zone or "UTC")
     return without_zone
-
-
-__all__ = ("MIXED_ZONES", "align_zones")

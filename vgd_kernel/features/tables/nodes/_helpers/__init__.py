@@ -50,6 +50,3 @@ def names() -> set[str]:
 
 def _modules() -> list[ModuleType]:
     return [import_module(f"{__name__}.{name}") for name in _MODULES]
-
-
-__all__ = ("definitions", "functions", "names")

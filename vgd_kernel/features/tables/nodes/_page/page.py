@@ -80,6 +80,3 @@ def _file(name: str) -> str:
 def _inert(script: str) -> str:
     """Return a script in which nothing ends its element (HTML, "Restrictions for contents")."""
     return re.sub(r"(?i)<(?=/script|!--)", r"\\x3C", script)
-
-
-__all__ = ("page_html",)

@@ -18,6 +18,3 @@ def plotly_script(*, has_maps: bool = True) -> str:
         return code
     world = Path(__file__).with_name("world.json").read_text("utf-8").strip()
     return f"window.PlotlyGeoAssets = {{topojson: {{world_110m: {world}}}}};\n{code}"
-
-
-__all__ = ("plotly_script",)

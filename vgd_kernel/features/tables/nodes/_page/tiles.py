@@ -190,6 +190,3 @@ def _number_pattern(values: pd.Series[float]) -> str:
 
 def _marked(text: str, decimal: str) -> str:
     return text.translate({ord(","): ".", ord("."): ","}) if decimal == "," else text
-
-
-__all__ = ("Tile", "markdown", "tiles_of")

@@ -48,6 +48,3 @@ async def cluster_access(ctx: Context, work: Work) -> AsyncIterator[None]:
         yield
     finally:
         await tasks.release()
-
-
-__all__ = ("cluster_access",)

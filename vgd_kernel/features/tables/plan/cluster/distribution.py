@@ -99,6 +99,3 @@ def _download(
     for at, content in graph.compute(wanted):
         targets[at].write_bytes(content)
     return [pl.scan_ipc(own, glob=False, hive_partitioning=False) for own in paths]
-
-
-__all__ = ("distribute", "why_local")

@@ -136,6 +136,3 @@ def _failure(error: Exception) -> ClusterError:
         "that the scheduler is running and that every worker has enough memory and the table "
         "packages, then run the flow again."
     )
-
-
-__all__ = ("Graph", "Partition", "remote")

@@ -181,6 +181,3 @@ def _bucket(keys: Sequence[pl.Expr], count: int) -> pl.Expr:
     if not keys:
         return pl.lit(0)
     return pl.struct(key.alias(str(at)) for at, key in enumerate(keys)).hash() % count
-
-
-__all__ = ("PARTITION_ROWS", "Partitioner", "Sources", "needed_columns")

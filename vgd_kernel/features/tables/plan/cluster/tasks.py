@@ -86,6 +86,3 @@ def count_rows(frame: pl.LazyFrame) -> int:
     import polars as pl
 
     return int(frame.select(pl.len()).collect(engine="streaming").item())
-
-
-__all__ = ("BUCKET", "ClusterError", "apply", "check_file", "count_rows", "load", "split", "store")

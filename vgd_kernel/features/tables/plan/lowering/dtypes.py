@@ -187,18 +187,3 @@ def _converted(column: pl.Series, dtype: Any) -> pd.Series[Any]:
         series = column.to_pandas()
         series = series.copy() if column.dtype.is_temporal() else series  # Arrow's is read-only
     return series if dtype is None else series.astype(dtype)
-
-
-__all__ = (
-    "WORDS",
-    "cells",
-    "column_type",
-    "copy_of_arrow",
-    "is_arrow_text",
-    "is_text",
-    "make_probe",
-    "nullable",
-    "polars_type",
-    "to_pandas",
-    "unsupported",
-)

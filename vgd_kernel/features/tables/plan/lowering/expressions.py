@@ -339,6 +339,3 @@ def _run_batch(
     if result.count() and (len(zones) > 1 or not cast.cast(result.dtype).equals(result)):
         raise NotLowered("The precision or time zone of its result depends on the rows.")
     return cast
-
-
-__all__ = ("LARGEST", "OVERFLOW", "Translator", "refuse_infinite")

@@ -74,6 +74,3 @@ def float_math(left: pl.Expr, sign: str, right: pl.Expr) -> pl.Expr:
 def drop_noise(numbers: pl.Expr) -> pl.Expr:
     """Remove the binary noise of the last operation."""
     return float_math(numbers, "*", pl.lit(1.0))
-
-
-__all__ = ("clean_sum", "divide", "drop_noise", "float_math", "float_sum", "round_half_up", "split")

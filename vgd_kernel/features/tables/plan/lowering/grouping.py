@@ -247,6 +247,3 @@ def _category_order(dtype: Any) -> pl.Enum | None:
         return None
     is_kept = base_letters(dtype.categories.sort_values().to_series()).is_monotonic_increasing
     return pl.Enum(list(dtype.categories)) if is_kept else None
-
-
-__all__ = ("fitted_sums", "lower_group")

@@ -164,6 +164,3 @@ class JoinChecks:
             lambda first, second: first.join(second, self.keys, "anti", maintain_order="left")
         )
         return [near_misses(ours, theirs, self.names)]
-
-
-__all__ = ("MATCHED", "JoinChecks")

@@ -220,6 +220,3 @@ def _sorted(query: Query, by: Sequence[pl.Expr], order: list[str]) -> Query:
         return rows.select(pl.selectors.by_name(order, require_all=False))
 
     return Query(operation, [query], "order", renumbers=True)
-
-
-__all__ = ("lower_append", "lower_join")

@@ -119,6 +119,3 @@ def _encoded(column: pd.Series[Any]) -> tuple[Any, pd.Series[Any]]:
     positions[order] = np.arange(len(order))
     codes = np.concatenate([positions[part] for part in parts])
     return codes, pd.Series(distinct.take(order, allow_fill=True))
-
-
-__all__ = ("argsort_distinct", "in_group_order", "without_group_order")

@@ -193,5 +193,3 @@ IN_BATCHES = frozenset(
     """.split()  # noqa: SIM905 - a list would take a line for each
 )
 """Row-wise methods and helpers that polars lacks or does differently: pandas runs each batch."""
-
-__all__ = ("COLUMN_WISE", "IN_BATCHES", "ROW_WISE", "lowercase")

@@ -129,14 +129,3 @@ def lower_sort(step: SortRows, source: Query) -> Query:
         reads=frozenset(key.column for key in chosen),
         checks=[holds_words(key.column) for key in chosen if is_text(probe[key.column])],
     )
-
-
-__all__ = (
-    "holds_words",
-    "lower_sort",
-    "may_be_number",
-    "sort",
-    "sort_distinct",
-    "sort_key",
-    "with_text_ranks",
-)

@@ -196,19 +196,3 @@ def visible(frame: pl.LazyFrame) -> pl.LazyFrame:
     """Return a frame without hidden columns, and with null for NaN."""
     shown = frame.select(pl.exclude(f"^{HIDDEN}.*$"))
     return shown.with_columns(pl.col(pl.Float32, pl.Float64).fill_nan(None))
-
-
-__all__ = (
-    "HIDDEN",
-    "LABEL",
-    "Check",
-    "Evidence",
-    "NotLowered",
-    "Probes",
-    "Query",
-    "Retype",
-    "Transform",
-    "hidden",
-    "refuse_if",
-    "visible",
-)

@@ -91,6 +91,3 @@ def _for_probes(step: TableStep) -> TableStep:
         rules = [Check() if rule.test == "row count" else rule for rule in step.rules]
         return step.model_copy(update={"action": "route", "rules": rules})
     return step
-
-
-__all__ = ("TABLE", "code_of", "named_arguments", "next_probe", "parsable", "result_of")

@@ -157,6 +157,3 @@ def collect(query: Query, run: Run) -> Collected:
     query, keys = without_group_order(query)
     (table,), verdict = execute(query, [query.build(has_labels=True)], run)
     return Collected(in_group_order(to_pandas(table, verdict.dtypes), keys), verdict.warnings)
-
-
-__all__ = ("Collected", "Run", "Verdict", "collect", "execute", "judge")

@@ -189,6 +189,3 @@ def lower_add_column(step: AddColumn, source: Query) -> Query:
 
     check = Check(lambda table, _: table.select(rows=is_infinite.sum()), judge)
     return replace(query, checks=[*query.checks, check])
-
-
-__all__ = ("lower_add_column", "lower_code", "translate")

@@ -132,6 +132,3 @@ def _check_names(table: pd.DataFrame) -> None:
     for name in table.columns.tolist():
         if not isinstance(name, str) or name == "*" or name.startswith(("^", HIDDEN)):
             raise NotLowered(f'The column name "{name}" has a special meaning in a query.')
-
-
-__all__ = ("lower", "scan")

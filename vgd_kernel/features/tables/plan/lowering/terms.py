@@ -140,6 +140,3 @@ def calculate(sign: ast.operator, left: Term, right: Term, value: Any) -> Term |
     if isinstance(sign, ast.FloorDiv | ast.Mod) and kind.is_float():
         return None
     return Term(value, work(first, second))
-
-
-__all__ = ("OPERATORS", "Term", "calculate", "compare", "operator_of")

@@ -72,6 +72,3 @@ def _row_count(rule: check_table.Check) -> Check:
         return []
 
     return Check(lambda table, _: table.select(rows=pl.len()), judge)
-
-
-__all__ = ("lower_check",)

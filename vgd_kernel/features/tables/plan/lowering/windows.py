@@ -137,6 +137,3 @@ def _function(step: Window, values: Term, by: Sequence[pl.Expr], order: Sequence
             totals = sums(lambda each: _over(each.sum(), by)).cast(pl.Float64)
             return divide(floats, totals.replace(0, None))
     raise NotLowered(f'Only pandas can calculate "{step.function}".')
-
-
-__all__ = ("lower_window",)
