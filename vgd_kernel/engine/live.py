@@ -12,14 +12,14 @@ The kernel's widget and the server's WebSocket send the same frames, at most `FR
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Set
+from collections.abc import Callable, Iterable, Set
 from operator import itemgetter
 from typing import Any
 
 from vgd_kernel.engine.counters import NodeCounters
 from vgd_kernel.engine.kept import KeptValues
 from vgd_kernel.engine.run import Run
-from vgd_kernel.model.events import BreakpointHit, DebugMessage, Event, StatusChanged
+from vgd_kernel.model.events import BreakpointHit, DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.pieces import piece_of
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.status_texts import shown_status
@@ -62,6 +62,12 @@ class LiveFrames:
         self._engines: dict[str, dict[str, str]] = {}
         self._moving: set[str] = set()
         self._forget = run.observe(self._observe)
+
+    def replay(self, events: Iterable[Event]) -> None:
+        """Add the run's earlier debug messages and log records to the next frame."""
+        for event in events:
+            if isinstance(event, DebugMessage | LogRecord):
+                self._observe(event)
 
     def _observe(self, event: Event) -> None:
         if isinstance(event, StatusChanged):

@@ -648,6 +648,7 @@ class LiveRun(ExtendedRun):
 
     async def _post_frames(self, post: PostFrame) -> None:
         frames = self.inspection.frames()
+        frames.replay(self._kept)  # the nodes started before the canvas subscribed
         try:
             frame = frames.next_frame(whole=True)
             if frame is not None:  # with the charts that were drawn before the canvas opened
