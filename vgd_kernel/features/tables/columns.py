@@ -34,7 +34,7 @@ _OPERATORS: dict[str, tuple[str, int, Callable[..., Any]]] = {
     "%": ("%", 6, operator.mod), "negative": ("negative", 7, operator.neg),
     "**": ("**", 8, operator.pow),
 }  # fmt: skip
-"""By Python's operator: the formula's, how tightly it binds there, and the Python function."""
+"""Maps a Python operator to the formula's operator, its precedence and the Python function."""
 
 _TEXT_FUNCTIONS = frozenset(
     {"text", "concat", "lower", "upper", "trim", "left", "right", "substring", "replace"}
@@ -46,7 +46,7 @@ _OTHER_NAMES = {
     "fill_null": "coalesce", "cumsum": "running_sum", "cum_sum": "running_sum", "shift": "previous",
     "strip": "trim", "len": "length", "avg": "mean",
 }  # fmt: skip
-"""Methods of pandas and polars, and ours that do the same."""
+"""Maps pandas and polars method names to ours, for "Did you mean" hints."""
 
 
 class Column(Expression["Column"]):
@@ -68,7 +68,7 @@ class Column(Expression["Column"]):
     _priority = 1
 
     def __init__(self, code: str, formula: str | None, level: int = _ATOM) -> None:
-        """Take its Python code, its formula (None if it has none) and how tightly that binds."""
+        """Store the Python code, the formula (None if there is none) and its precedence."""
         self._code, self._formula, self._level = code, formula, level
 
     if not TYPE_CHECKING:  # a type checker would accept every name
@@ -358,7 +358,6 @@ class SortKey(Symbol):
     """A column with a direction, such as ``col("revenue").desc()``."""
 
     def __init__(self, code: str, column: str, order: str) -> None:
-        """Take its Python code, the column and the direction."""
         self._code, self._row = code, {"column": column, "order": order}
 
 

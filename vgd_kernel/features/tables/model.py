@@ -1,4 +1,4 @@
-"""What flows hand to people: report pages, and files that are written whole."""
+"""The `Publishing` protocol for writing reports and files, and report file suffixes."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Protocol, runtime_checkable
 
 PAGE_SUFFIX = ".report.html"
-"""How the name of a report page ends; JupyterLab and the notices of jobs know it by that."""
+"""Suffix by which JupyterLab and job notifications recognize a report page."""
 
 PDF_SUFFIX = ".report.pdf"
-"""How the name of the same page as PDF ends."""
+"""Suffix of a report's PDF version."""
 
 REPORT_MIME = "application/vnd.vgd.report+json"
 """MIME type of the display that points to a page: ``{"path": …, "name": …, "title": …}``."""
@@ -18,17 +18,17 @@ REPORT_MIME = "application/vnd.vgd.report+json"
 
 @runtime_checkable
 class Publishing(Protocol):
-    """Writes files for people. The methods block, so nodes call them in a thread."""
+    """Writes output files. The methods block, so nodes call them in a thread."""
 
     @property
     def run_folder(self) -> Path | None:
         """The folder of the job's run that this process belongs to; None outside of jobs."""
 
     def replacing(self, path: Path) -> AbstractContextManager[Path]:
-        """Give an empty file to fill, which takes the place of ``path`` when the block succeeds.
+        """Yield a temporary file that replaces ``path`` when the block succeeds.
 
         Raises:
-            OSError: It cannot be written; what was at ``path`` is still there.
+            OSError: The file cannot be written; ``path`` is unchanged.
         """
 
     def to_pdf(self, html: str) -> bytes:

@@ -1,1 +1,1 @@
-"""What the form of a node knows of tables: see `vgd_kernel.features.tables.preview`."""
+"""Table previews for node forms; `vgd_kernel.features.tables.preview` has the protocol."""

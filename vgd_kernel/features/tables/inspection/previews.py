@@ -1,7 +1,7 @@
-"""The questions ``table.preview`` and ``table.files``, which a form asks while a person edits it.
+"""Handles ``table.preview`` and ``table.files``, which a node's form requests during editing.
 
-They are asked of the flow's kernel: there a path means what it will mean in a run, and a large
-table holds up no server.
+The flow's kernel handles them: paths resolve as in a run, and a large table does not block the
+server.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ logger = logging.getLogger(__name__)
 
 MOST_FILES = 300
 MOST_FOLDERS = 200
-"""Folders that are searched for tables, the nearest first: a home may have a million."""
+"""Folders searched for table files, breadth first; a home directory may have a million."""
 
 SUFFIXES = (
     ".csv", ".tsv", ".txt", ".csv.gz", ".xlsx", ".xlsm", ".parquet", ".feather", ".arrow",
@@ -50,7 +50,7 @@ SUFFIXES = (
 
 @dataclass
 class _Inputs:
-    """What comes to a node; it stays the same while a person edits that node's form."""
+    """A node's input messages, cached while the user edits its form."""
 
     key: object
     arrivals: list[Arrival]
@@ -59,7 +59,7 @@ class _Inputs:
     summaries: dict[int, tuple[Any, dict[str, Any]]] = field(default_factory=dict)
 
     def summary(self, table: Any) -> dict[str, Any]:
-        """Return the summary of a table; those of arriving tables are made once."""
+        """Return a table's summary, cached for input tables."""
         if not any(table is arrival.msg.get("payload") for arrival in self.arrivals):
             return summarise(table)
         if id(table) not in self.summaries:
@@ -68,7 +68,7 @@ class _Inputs:
 
 
 class TablePreviews:
-    """Answers the forms of one flow."""
+    """Handles the preview requests of one flow's forms."""
 
     def __init__(
         self,
@@ -78,14 +78,14 @@ class TablePreviews:
         with_secrets: Callable[[Iterable[Entry]], list[Entry]],
         services: Callable[[], Mapping[type, Any]] = dict,
     ) -> None:
-        """Serve a flow.
+        """Set up previews for a flow.
 
         Args:
-            registry: Returns its node types.
-            last: What came to its nodes in runs.
+            registry: Returns the flow's node types.
+            last: The messages that its nodes received in runs.
             environment: Returns the environment of the process.
-            with_secrets: Gives entries the secrets that are saved for them.
-            services: Returns the services of a run, which say where relative paths start.
+            with_secrets: Adds the saved secrets to entries.
+            services: Returns a run's services, which resolve relative paths.
         """
         self._registry = registry
         self._last = last
@@ -95,7 +95,7 @@ class TablePreviews:
         self._inputs: _Inputs | None = None
 
     def questions(self) -> Mapping[str, Ask]:
-        """Return the questions."""
+        """Return the request handlers by name."""
         return {"table.preview": self.preview, "table.files": self.files}
 
     async def files(self) -> list[str]:
@@ -110,12 +110,12 @@ class TablePreviews:
         visit: str = "",
         addresses: Sequence[str] = (),
     ) -> dict[str, Any]:
-        """Return what a node would make of what comes to it; ``model/tables.ts`` has the keys.
+        """Return a node's output for its current input; ``model/tables.ts`` has the keys.
 
         Args:
             flow: All entries.
-            entry: The node, as its form has it now.
-            visit: While it is the same, the steps before the node are not worked out again.
+            entry: The node, with the form's unsaved values.
+            visit: Identifies the editing session; upstream results are cached within it.
             addresses: URLs that may be read.
         """
         service = self._services().__getitem__
@@ -159,16 +159,16 @@ class TablePreviews:
             return answer | (
                 {"needs": "wire"} if is_alone and not has_file else {"problem": problem}
             )
-        except Exception as error:  # boundary: a draft can be anything, and the form goes on
+        except Exception as error:  # boundary: a draft can raise anything
             logger.debug("the preview of %s failed", node.id, exc_info=True)
             return answer | {"problem": {"text": f"{type(error).__name__}: {error}"}}
 
     def _compile(
         self, flow: Sequence[Mapping[str, Any]], entry: Mapping[str, Any]
     ) -> tuple[Plan, NodePlan]:
-        """Return the plan of the flow with a draft in it, and that node; both are switched on.
+        """Return the flow's plan with the draft entry, and that node; both are enabled.
 
-        Of a node in a subflow it is that of the first instance; without one, the subflow is a tab.
+        In a subflow, the first instance's node is used. An unused subflow is compiled as a tab.
         """
         home = str(entry.get("z", ""))
         entries = [{**entry, "d": False} if each["id"] == entry["id"] else each for each in flow]
@@ -210,7 +210,7 @@ def _input_tables(node: NodePlan, inputs: _Inputs) -> dict[str, Any]:
 
 
 def _as_table(payload: Any) -> Any:
-    """Return a DataFrame, also of rows or of one row; None for all else, a figure too."""
+    """Return a table, a list of rows or one row as a DataFrame; otherwise None."""
     if is_table(payload):
         return payload
     rows = payload if isinstance(payload, list) else [payload]
@@ -232,7 +232,7 @@ def _shown(preview: Preview, inputs: _Inputs, node: NodePlan) -> dict[str, Any]:
         result = {**inputs.summary(preview.table), "values": values}
     figures: list[Any] = [] if preview.figure is None else [preview.figure]
     if result is None and not figures:
-        # it gathers what arrives, as a report does
+        # The node collects its inputs, as a report does.
         payloads = [arrival.msg.get("payload") for arrival in inputs.arrivals]
         figures = [payload for payload in payloads if _is_figure(payload)]
         result = next((inputs.summary(each) for each in payloads if is_table(each)), None)
@@ -253,7 +253,7 @@ def _table_files(root: Path) -> Iterator[str]:
             with os.scandir(root / folder) as listing:
                 items = sorted(islice(listing, 5000), key=lambda item: item.name.lower())
         except OSError:
-            continue  # not ours to read
+            continue  # unreadable folder
         for item in items:
             name = item.name.lower()
             if name.startswith((".", "__")) or name == "node_modules":

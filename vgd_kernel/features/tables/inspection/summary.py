@@ -1,4 +1,4 @@
-"""A table as a form shows it: columns with type, example and histogram, and the first rows."""
+"""Summarizes a table for a form: column types, examples, histograms and the first rows."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SHOWN_ROWS = 30
 BARS = 12
 
 MOST_VALUES = 200
-"""Values of a column that can be chosen, the most frequent; others are typed."""
+"""A form lists this many of a column's most frequent values; others must be typed."""
 
 LONGEST_CELL = 80
 
@@ -28,7 +28,7 @@ _TYPES = {
     **dict.fromkeys(("datetime64", "datetime", "date"), "date"),
     "boolean": "boolean",
 }
-"""By what pandas infers; everything else is a text."""
+"""Maps pandas' inferred types to ours; the default is text."""
 
 
 def summarise(table: pd.DataFrame) -> dict[str, Any]:
@@ -56,7 +56,7 @@ def summarise(table: pd.DataFrame) -> dict[str, Any]:
 
 
 def frequent_values(table: pd.DataFrame, names: Container[str]) -> dict[str, list[tuple[str, int]]]:
-    """Return the most frequent values of some columns with their counts, as one would type them."""
+    """Return the most frequent values of some columns as strings, with their counts."""
     table = _with_index(table)
     return {
         str(name): [
@@ -76,7 +76,7 @@ def type_of(present: pd.Series[Any]) -> str:
 
 
 def cell_text(value: Any) -> str:
-    """Return a value as a short text.
+    """Return a value as a short string.
 
     >>> cell_text(0.1 + 0.2), cell_text(1234567.891), cell_text(datetime.datetime(2025, 3, 1))
     ('0.3', '1234567.891', '2025-03-01')

@@ -1,4 +1,4 @@
-"""What would come to a node: the steps before it are previewed, the rest is as it was last seen."""
+"""Computes a node's preview input from upstream previews and the messages of earlier runs."""
 
 from __future__ import annotations
 
@@ -31,25 +31,24 @@ _ADDRESS = re.compile(r"(?!file:)[a-z][a-z0-9+]*://\S+", re.IGNORECASE)
 
 
 class UnapprovedAddressError(FlowError):
-    """A step would reach another machine, and opening a form must reach nobody unasked.
+    """A preview would read a remote URL that the user has not approved.
 
     Attributes:
-        address: What it would read.
+        address: The URL.
     """
 
     def __init__(self, address: str) -> None:
-        """Keep the address."""
         super().__init__(f"The preview needs to read {address}")
         self.address = address
 
 
 def is_table(value: Any) -> bool:
-    """Tell whether a value is a DataFrame, without importing pandas."""
+    """Return whether a value is a DataFrame, without importing pandas."""
     return hasattr(value, "itertuples")
 
 
 def senders_of(nodes: Mapping[str, NodePlan], id: str) -> Iterator[tuple[NodePlan, int]]:
-    """Yield node and port of all that send to a node, through junctions, links and subflows."""
+    """Yield each node and port wired to a node, through junctions, links and subflows."""
     targets, passed = [id], {id}
     for target in targets:
         for node in nodes.values():
@@ -64,23 +63,22 @@ def senders_of(nodes: Mapping[str, NodePlan], id: str) -> Iterator[tuple[NodePla
 
 
 class LastMessages:
-    """The last messages that came to nodes with a preview from nodes without one, run after run.
+    """The last messages that previewable nodes received from other nodes, across runs.
 
     Attributes:
-        count: Of all messages that were seen.
+        count: The number of messages recorded so far.
     """
 
     def __init__(self) -> None:
-        """Begin without any."""
         self.count = 0
         self._by_node: dict[str, dict[object, tuple[Message, bool]]] = {}
 
     def prepare(self, run: Run) -> None:
-        """Look at a run until it ends."""
+        """Record a run's messages until it stops."""
         self.tap(run)
 
     def tap(self, run: Run) -> list[Callable[[], None]]:
-        """Tap the nodes that steps without a preview send to; return what ends the taps."""
+        """Tap nodes whose senders have no preview; return functions that remove the taps."""
         ends = []
         nodes = {id: plan for id in run.counters() if (plan := run.plan_of(id)) is not None}
         for id, node in nodes.items():
@@ -92,11 +90,11 @@ class LastMessages:
         return ends
 
     def of(self, node: str) -> list[tuple[Message, bool]]:
-        """Return the messages of a node, each with whether its table was cut; from any thread."""
+        """Return a node's messages, each with whether it was truncated. Thread-safe."""
         return list(self._by_node.get(node, {}).values())
 
     def _take(self, node: str, wires: int, msg: Message) -> None:
-        """Keep a message; those of several wires are told apart by topic and columns."""
+        """Record a message; topic and columns distinguish those of different wires."""
         payload: Any = msg.get("payload")
         if is_deferred(payload):
             return  # its sender has a preview
@@ -115,17 +113,17 @@ class LastMessages:
 
 @dataclass
 class Upstream:
-    """One walk back from a node.
+    """One traversal of the nodes upstream of a previewed node.
 
     Attributes:
-        plan: The flow.
-        policy: What its nodes may do.
-        last: What came to them in runs.
-        addresses: Those that the person has agreed to read.
-        is_cut: Some step has only the beginning of its table.
-        needs_run: Something comes from a node without a preview, and was never seen.
-        locate: Returns the path for the name of a file, as in a run.
-        variables: Returns the variables of the notebook.
+        plan: The compiled flow.
+        policy: The permissions of its nodes.
+        last: The messages that they received in runs.
+        addresses: The URLs that the user has approved.
+        is_cut: Some step's table was truncated.
+        needs_run: An input comes from a node without a preview and has not been recorded.
+        locate: Resolves a file name, as in a run.
+        variables: Returns the notebook's variables.
     """
 
     plan: Plan
@@ -139,10 +137,10 @@ class Upstream:
     _results: dict[str, tuple[Mapping[str, Any], Sequence[Any]]] = field(default_factory=dict)
 
     def arrivals(self, id: str, way: tuple[str, ...] = ()) -> list[Arrival]:
-        """Return what would come to a node; ``way`` are the nodes that the walk came from.
+        """Return a node's input messages; ``visited`` is the traversal's path so far.
 
         Raises:
-            FlowError: A step before it fails; the text names that step.
+            FlowError: An upstream step fails; the message names it.
         """
         if len(way) > MOST_STEPS:
             raise FlowError(f"Cannot preview a node with more than {MOST_STEPS} upstream steps.")
@@ -164,10 +162,10 @@ class Upstream:
         return [*arrivals, *self._last_seen(id, unknown, arrivals)]
 
     def preview(self, node: NodePlan, arrivals: Sequence[Arrival]) -> Preview:
-        """Return what a node makes of its arrivals.
+        """Return a node's preview for its input messages.
 
         Raises:
-            FlowError: It fails, or may not do its work here.
+            FlowError: The node fails, or the policy forbids it.
         """
         config = node.config
         assert config is not None, "only nodes with a preview are asked"
@@ -225,7 +223,7 @@ class Upstream:
     def _result(
         self, node: NodePlan, way: tuple[str, ...]
     ) -> tuple[Mapping[str, Any], Sequence[Any]]:
-        """Return the message that a step would hand on, and its payload on each port."""
+        """Return the message that a step would send, and its payload on each port."""
         if node.id not in self._results:
             arrivals = self.arrivals(node.id, way)
             try:

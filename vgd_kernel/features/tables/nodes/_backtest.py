@@ -1,4 +1,4 @@
-"""Chooses the method of *forecast* by the errors of each method's earlier forecasts. Pure."""
+"""Backtesting: chooses the *forecast* method by each method's earlier errors. No I/O."""
 
 from __future__ import annotations
 
@@ -50,7 +50,6 @@ class Candidates:
     """The forecasts of all methods; a view of the plain data of a series."""
 
     def __init__(self, series: Series, season_s: float) -> None:
-        """Take the series that `add` extends."""
         self._series, self._data = series, series.state_of("candidates")
         self._seasons = {"season": season_s} if season_s else {}
         self._seasons |= {name: each for name, each in CYCLES_S.items() if each > 1.1 * season_s}
@@ -99,7 +98,7 @@ class Backtest:
     """The errors of each method at one horizon; a view of plain data."""
 
     def __init__(self, data: dict[str, Any], ahead_s: float) -> None:
-        """Take the data; errors at another horizon are discarded."""
+        """Wrap the data, discarding errors that were measured at another horizon."""
         if data.get("ahead_s") != ahead_s:
             data.update(ahead_s=ahead_s, pending=[], errors={})
         self._data, self.ahead_s = data, ahead_s

@@ -1,4 +1,4 @@
-"""The rows that a chart shows of a table: summarised where it asks, condensed when many."""
+"""Prepares a table for a chart (aggregation, downsampling), and exports plotly.express code."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 MOST_POINTS = 20_000
-"""Rows of a table that are drawn; a browser's SVG becomes slow beyond that, and shows no more."""
+"""Most rows that are drawn; more make the browser's SVG slow and add no detail."""
 
 _MOST_HEAT_CELLS = 250_000
 _BINS = 60
@@ -37,7 +37,7 @@ _COUNT, _ROW = "count", "row"
 
 
 def plain_rows(value: Any) -> list[Row] | None:
-    """Return a value that is a row or a list of them as such, which needs no pandas; else None."""
+    """Return a dict or a list of dicts as rows, without pandas; otherwise None."""
     if isinstance(value, list) and all(type(row) is dict for row in value):
         return value
     if isinstance(value, dict) and not any(isinstance(v, (list, tuple)) for v in value.values()):
@@ -72,12 +72,12 @@ def figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
         title["subtitle"] = {"text": as_text(remark)}
     for name, axis in figure["layout"].items():
         if name.startswith("xaxis") and chart.x and kind_of(shown[chart.x]) == "text":
-            axis["autotypenumbers"] = "strict"  # a postcode is no place on a scale
+            axis["autotypenumbers"] = "strict"  # postal codes are categories
     return figure, len(frame)
 
 
 def _with_numbers(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, list[str]]:
-    """Return the table with the chosen measures as numbers, and which of their cells are none."""
+    """Return the table with its measures parsed as numbers, and warnings about bad cells."""
     table = Table("table", frame)
     for name in _measures(chart) if chart.summary != "count" and frame.columns.is_unique else ():
         if name in frame and kind_of(frame[name]) == "text" and looks_like_numbers(table, name):
@@ -87,7 +87,7 @@ def _with_numbers(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, list
 
 
 def _prepared(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
-    """Return the table with plain columns, and the chart with all that it implies for it."""
+    """Return the table with flat, unique columns, and the chart with defaults filled in."""
     if any(name is not None for name in frame.index.names):
         index = [name for name in frame.index.names if name is not None]
         frame = frame.reset_index(drop=all(name in frame.columns for name in index))
@@ -115,14 +115,14 @@ def _prepared(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
 
 
 def _is_long(chart: Chart) -> bool:
-    """Tell whether Y of a heat map names its rows, rather than holding its values."""
+    """Return whether a heatmap's Y column holds row labels rather than values."""
     return (
         chart.kind == "heatmap" and bool(chart.value or chart.summary == "count") and bool(chart.y)
     )
 
 
 def _keys(chart: Chart) -> list[str]:
-    """Return the columns that tell one mark of the chart from another."""
+    """Return the columns that identify one mark of the chart."""
     down = chart.y[0] if _is_long(chart) else ""
     names = (chart.facet, chart.color, chart.x, chart.region, down)
     return list(dict.fromkeys(filter(None, names)))
@@ -143,7 +143,7 @@ def _counter(chart: Chart) -> str:
 
 
 def _summarised(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
-    """Return a row for each mark, in the order of the table; a line follows its X."""
+    """Aggregate to one row per mark, in table order; lines are sorted by X."""
     keys = _keys(chart)
     if not keys:
         raise FieldError("Choose an X column to group the aggregation by.", field="xColumn")
@@ -186,7 +186,7 @@ def _refuse_many_cells(frame: pd.DataFrame, chart: Chart) -> None:
 
 
 def _condensed(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, Json]:
-    """Return few rows that give the same picture, or a sample and a remark that says so."""
+    """Downsample a large table to an equivalent chart, or to a sample with a subtitle."""
     import numpy as np
     import pandas as pd
 
@@ -285,7 +285,7 @@ def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
 
 
 def guesses_of(value: Any, chart: Chart) -> dict[str, str]:
-    """Return what the empty fields of a chart are taken to be for a table."""
+    """Return the inferred values of a chart's empty fields."""
     whole = _prepared(_with_numbers(to_frame(value), chart)[0], chart)[1]
     fields = ("summary", "value", "latitude", "longitude", "region")
     return {field: getattr(whole, field) for field in fields if getattr(whole, field)}

@@ -1,7 +1,7 @@
-"""Code that gives a column as numbers, texts or dates, whatever type it came in.
+"""Generates pandas code that converts a column to numbers, strings or dates.
 
-One ``n/a`` makes a whole column of prices a column of texts. A step that needs numbers converts
-it, names the cells that are none by row and column, and goes on with these as missing.
+One ``n/a`` turns a column of prices into text. A step that needs numbers converts the column,
+reports the invalid cells by row and column, and treats them as missing.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 _BAD_ROWS = 20
 _NAMED_CELLS = 3
 _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?", re.ASCII)
-"""With a decimal comma only where it cannot be one between thousands."""
+"""Accepts a decimal comma only where it cannot be a thousands separator."""
 
 _OFFSET = r":\d\d(?:\.\d+)? ?[-+](?!00:?00|00$)\d\d(?::?\d\d)?$"
 _TRUTHS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
@@ -117,7 +117,7 @@ def parsed_dates(table: Table, name: str, code: str, advice: str, field: str) ->
 
 
 def texts(table: Table, name: str) -> str:
-    """Return the code of a column as texts; whole numbers have no ``.0``."""
+    """Return the code of a column as strings; integers have no ``.0``."""
     import pandas as pd
 
     code = table.column(name)
@@ -142,31 +142,31 @@ def is_free_text(table: Table, name: str) -> bool:
 
 
 def comparable(table: Table, name: str, field: str, template: str = "comparable_text({})") -> str:
-    """Return the code of a column in the type by which people order it: 9 before 10."""
+    """Return the code of a column in the type that sorts naturally: 9 before 10."""
     if not is_free_text(table, name):
         return table.column(name)
     assert table.frame is not None, "it holds text"
     if (kind := functions()["order_kind"](table.frame[name])) == "number":
-        numbers(table, name, field)  # reports the cells that are no numbers
+        numbers(table, name, field)  # reports nonnumeric cells
     elif kind != "text":
         time_values(table, name, kind, field)
     return template.format(table.column(name))
 
 
 def looks_like_numbers(table: Table, name: str) -> bool:
-    """Tell whether at least half of the first texts of a column are numbers."""
+    """Return whether at least half of a column's first strings are numbers."""
     return table.frame is not None and functions()["is_numeric_text"](table.frame[name])
 
 
 def stray_word_columns(frame: pd.DataFrame | None) -> list[str]:
-    """Return the columns of quantities that some words have kept as text."""
+    """Return the numeric columns that are text only because of a few words."""
     columns = () if frame is None else frame.items()
     has_words = functions()["has_stray_words"]
     return [str(name) for name, column in columns if not is_code_name(name) and has_words(column)]
 
 
 def is_category(table: Table, name: str) -> bool:
-    """Tell whether a column is one of pandas' categories, which take no other values."""
+    """Return whether a column is categorical, and so rejects new values."""
     return table.frame is not None and table.frame[name].dtype.name == "category"
 
 
@@ -174,7 +174,7 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     """Return the code of a conversion, with a warning about the cells that it leaves missing.
 
     Raises:
-        FieldError: That is more than half of those that hold something.
+        FieldError: More than half of the nonempty cells cannot be converted.
     """
     if table.frame is None:
         return code
@@ -199,7 +199,7 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
 
 
 def cells(column: pd.Series[Any], mask: Any) -> str:
-    """Return ``"n/a" in row 3 (index 2)`` for the first cells that an array of flags marks.
+    """Return ``"n/a" in row 3 (index 2)`` for the first cells in a boolean mask.
 
     Steps keep the index, so rows have the numbers that they had when the table was read.
     """
@@ -213,7 +213,7 @@ def cells(column: pd.Series[Any], mask: Any) -> str:
 
 
 def row_name(index: int) -> str:
-    """Name a row as people count, and by the index that pandas and the data panel show."""
+    """Name a row by its 1-based number and by the index that pandas shows."""
     return f"row {index + 1} (index {index})"
 
 
@@ -229,7 +229,7 @@ def _unsuited(table: Table, name: str, expected: str, advice: str, field: str) -
 
 
 def bad_rows(frame: pd.DataFrame, name: str, mask: Any) -> BadRows | None:
-    """Return the rows that an array of flags marks, numbered as in `cells`."""
+    """Return the rows in a boolean mask, numbered as in `cells`."""
     places = mask.nonzero()[0]
     rows = frame.take(places[:_BAD_ROWS])
     if frame.index.dtype.kind not in "iu":
@@ -244,7 +244,7 @@ class LongInteger(float):
 
 
 def read_duration(text: str) -> pd.Timedelta | None:
-    """Return the duration that a person has typed as 7:30 or 90min, or None."""
+    """Parse a duration such as 7:30 or 90min; return None if invalid."""
     import pandas as pd
 
     duration = functions()["parse_durations"](pd.Series([text])).iloc[0]
@@ -252,7 +252,7 @@ def read_duration(text: str) -> pd.Timedelta | None:
 
 
 def read_number(text: str) -> int | float | None:
-    """Return the number that a person has typed, None when it is none."""
+    """Parse a number from a form; return None if invalid."""
     text = text.strip()
     if not _NUMBER.fullmatch(text):
         return None
@@ -269,7 +269,7 @@ def read_number(text: str) -> int | float | None:
 
 
 def read_date(text: str) -> datetime.datetime | None:
-    """Return the date that a person has typed as 2024-01-31, perhaps with a time; else None."""
+    """Parse a date such as 2024-01-31, with an optional time; return None if invalid."""
     try:
         return datetime.datetime.fromisoformat(text.strip()) if text.strip()[4:5] == "-" else None
     except ValueError:
@@ -277,7 +277,7 @@ def read_date(text: str) -> datetime.datetime | None:
 
 
 def read_truth(text: str) -> bool | None:
-    """Return what ``true``, ``no`` or ``1`` means, None for other texts."""
+    """Parse ``true``, ``no``, ``1`` and the like; return None for other strings."""
     return _TRUTHS.get(text.strip().lower())
 
 
@@ -288,7 +288,7 @@ def time_values(table: Table, name: str, kind: str, field: str) -> str:
 
 
 def looks_like_durations(table: Table, name: str) -> bool:
-    """Tell whether a text column mostly holds values such as 7:30."""
+    """Return whether a text column mostly holds values such as 7:30."""
     if table.frame is None or table.kind(name) != "text":
         return False
     return bool(functions()["is_clock_text"](table.frame[name]))

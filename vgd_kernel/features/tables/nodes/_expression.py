@@ -1,4 +1,4 @@
-"""Writes an expression as pandas code for a table.
+"""Compiles a parsed formula to pandas code for a table.
 
 A comparison with a missing value is false, and ``!=`` true; so a condition and its negation share
 all rows between them. Arithmetic with a missing value is missing. Dates count in days.
@@ -41,7 +41,7 @@ _BOUNDS: dict[str, Callable[[int, int], int]] = {
     "+": operator.add, "-": operator.add, "*": operator.mul, "//": max, "%": max,
     "**": lambda base, _: max(base, 1) ** 2,
 }  # fmt: skip
-"""How large a result of integers can be, by how large the operands can be."""
+"""Computes the bound of an integer result from the bounds of the operands."""
 
 _DECIMAL_SIGNS = ("+", "-", "*", "/")
 _MIRRORED = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "==": "==", "!=": "!="}
@@ -57,14 +57,14 @@ def _well_formed(text: str, info: ValidationInfo) -> str:
 
 
 ExpressionText = Annotated[Text, AfterValidator(_well_formed)]
-"""The type of a field with an expression: wrong syntax is a finding before the flow starts."""
+"""The type of a formula field; syntax errors are reported before the flow starts."""
 
 
 def value_of(scope: Scope, syntax: Syntax) -> Value:
-    """Return the code of an expression.
+    """Compile an expression.
 
     Raises:
-        FieldError: It does not suit the table; with the place.
+        FieldError: It does not fit the table. The error has the position.
     """
     if syntax.form == "constant":
         return constant(syntax.value, syntax.span)
@@ -144,7 +144,7 @@ def condition(scope: Scope, value: Value) -> Value:
 
 
 def _joins_texts(scope: Scope, *values: Value) -> bool:
-    """Tell whether ``+`` stands between texts, and not between numbers that came as texts."""
+    """Return whether ``+`` concatenates strings rather than adding numeric text."""
     return any(
         value.kind == "text"
         and not value.is_numeral
@@ -263,7 +263,7 @@ def _may_compare_by_value(sign: str, left: Value, right: Value) -> bool:
 
 
 def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
-    """Return a date so many days later or earlier, or the days between two dates."""
+    """Return a date plus or minus days, or the days between two dates."""
     if sign == "+" and left.kind != "date":
         left, right = right, left
     is_single = left.is_single and right.is_single
@@ -291,7 +291,7 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         empty = is_empty(scope, [left])
         return empty if sign == "==" else operate(scope, "not", [empty])
     if left.kind == "boolean" and left.column is not None and right.kind in ("boolean", "text"):
-        right = scope.to("boolean", right)  # and a missing truth is neither true nor false
+        right = scope.to("boolean", right)  # a missing boolean is neither true nor false
         if sign in ("==", "!=") and right.is_single:
             among = Value(f"{left.code}.isin([{right.code}])", "boolean")
             return among if sign == "==" else operate(scope, "not", [among])

@@ -1,4 +1,4 @@
-"""The functions of expressions: what they take, what they give, and their pandas code."""
+"""The functions of the formula language, with their signatures, help and pandas code."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ _KINDS: dict[str, Kind] = {
 }
 _COUNTS = ("count", "digits", "start")
 _GROWING = ("abs", "round", "round_even", "running_sum", "sum")
-"""Functions that make integers of integers, and larger ones."""
+"""Functions whose integer results can overflow."""
 
 _UNCHECKED = {"sum": "{0}.sum()", "running_sum": "{0}.cumsum()"}
 """Code that shows whether integers overflow, which the helpers would hide."""
 
 _OF_DURATIONS = ("abs", "mean", "median", "running_sum", "std", "sum")
-"""Functions that make durations of durations."""
+"""Functions that return a duration for a duration."""
 
 _OTHER_NAMES = {
     "avg": "mean", "average": "mean", "len": "length", "strip": "trim", "isnull": "is_empty",
@@ -43,23 +43,23 @@ _OTHER_NAMES = {
     "mid": "substring", "where": "if", "iif": "if", "ln": "log", "str": "text", "float": "number",
     "int": "floor", "lag": "previous", "cumsum": "running_sum", "edate": "add_months",
 }  # fmt: skip
-"""What other tools call them, for the hint at an unknown function."""
+"""Maps other tools' function names to ours, for "Did you mean" hints."""
 
 Write = Callable[[Scope, Sequence[Value]], Value]
 
 
 @dataclass(frozen=True, slots=True)
 class Function:
-    """A function of expressions.
+    """A function of the formula language.
 
     Attributes:
-        signature: ``round(number, digits=0)``. For a template the names are the types: the first
-            is a ``number``, ``text``, ``date`` or any ``value``; the others are constants, whole
-            numbers (`_COUNTS`) or texts. ``…`` stands for any more.
+        signature: ``round(number, digits=0)``. With a template, the names are types: the first is
+            ``number``, ``text``, ``date`` or any ``value``; the others are integer (`_COUNTS`) or
+            string constants. ``…`` allows further arguments.
         help: One sentence.
-        kind: Of the result; ``unknown`` for that of the first argument.
-        code: A template with ``{0}``, ``{1}`` and ``{table}``, or what writes the code.
-        is_single: The result is one value for all rows.
+        kind: The result's type; ``unknown`` means that of the first argument.
+        code: A template with ``{0}``, ``{1}`` and ``{table}``, or a code generator.
+        is_single: The result is a scalar.
     """
 
     signature: str
@@ -135,10 +135,10 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
 
 
 def check_pattern(pattern: str, field: str, span: Span | None = None) -> re.Pattern[str]:
-    """Return a regular expression.
+    """Compile a regular expression.
 
     Raises:
-        FieldError: It is none.
+        FieldError: It is invalid or has nested quantifiers.
     """
     if nested := _NESTED_REPETITION.search(pattern):
         rest = "Matching can take hours on a single string. Remove the outer quantifier."
@@ -226,7 +226,7 @@ def _unset_variable(scope: Scope, arguments: Sequence[Value]) -> Value:
 
 
 def _mixable(scope: Scope, *values: Value) -> list[Value]:
-    """Return values in one kind; a text that is meant as one makes texts of the others."""
+    """Convert values to a common type; a string that is not a column makes all strings."""
     if any(value.kind == "text" and value.column is None for value in values):
         is_date = any(value.kind in ("date", "duration") for value in values)
         values = values if is_date else tuple(scope.to("text", value) for value in values)
@@ -304,7 +304,7 @@ def _extreme(name: str) -> Write:
 
 
 def is_empty(scope: Scope, arguments: Sequence[Value]) -> Value:
-    """Return whether a value is missing or a text without characters."""
+    """Return whether a value is missing or an empty string."""
     value = scope.series(arguments[0])
     if value.kind != "text":
         return Value(f"{value.within()}.isna()", "boolean")
@@ -416,4 +416,4 @@ TERMS = (
     *(Term(name, function.signature, function.help) for name, function in FUNCTIONS.items()),
     *(Term(word) for word in WORDS),
 )
-"""What the form completes."""
+"""Autocomplete entries for the form."""

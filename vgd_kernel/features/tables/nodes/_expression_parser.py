@@ -1,4 +1,4 @@
-"""The syntax of expressions in "filter rows" and "add column".
+"""Parser for the formulas of "filter rows" and "add column".
 
 ::
 
@@ -29,7 +29,7 @@ Span = tuple[int, int]
 MOST_CHARACTERS = 4000
 MOST_TOKENS = 400
 MOST_LEVELS = 20
-"""With these the deepest expression stays far below Python's limit of recursion."""
+"""These limits keep the parser far below Python's recursion limit."""
 
 WORDS = ("and", "or", "not", "in", "true", "false", "null")
 
@@ -64,13 +64,13 @@ _STRAYS = {
 
 @dataclass(frozen=True, slots=True)
 class Syntax:
-    """One part of an expression.
+    """A node of a formula's syntax tree.
 
     Attributes:
-        form: What it is.
+        form: The node's type.
         value: The constant, the name of the column or function, or the operator.
         parts: Operands or arguments.
-        span: Its first character and the one behind it; None when a form made it, not a text.
+        span: Start and exclusive end in the source; None if the node was built from form fields.
     """
 
     form: Literal["constant", "column", "operator", "call"]
@@ -93,10 +93,10 @@ def wrong(seen: str, rest: str, field: str, span: Span | None) -> FieldError:
 
 @lru_cache(maxsize=256)
 def parse(text: str, field: str = "expression") -> Syntax:
-    """Return the syntax of an expression.
+    """Parse a formula.
 
     Raises:
-        FieldError: It is wrong or too large; with the place.
+        FieldError: It is invalid or too large. The error has the position.
     """
     if len(text) > MOST_CHARACTERS:
         rest = f"The limit is {MOST_CHARACTERS:,} characters. Split it across several nodes."
@@ -247,7 +247,7 @@ class _Parser:
         return Syntax("call", text.lower(), items, (span[0], closing[1]))
 
     def _list(self) -> tuple[tuple[Syntax, ...], Span]:
-        """Return the items behind an opening bracket, and the place of the closing one."""
+        """Parse the items after an opening parenthesis; also return the closing one's span."""
         items: list[Syntax] = []
         while not (closing := self._take(")")):
             if items and not self._take(","):

@@ -1,4 +1,4 @@
-"""Parts of an expression as pandas code, and the conversions between their types."""
+"""Compiled subexpressions (`Value`), and the type conversions between them (`Scope`)."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _ADVICE: dict[Kind, str] = {
 
 
 class Binding(IntEnum):
-    """How tightly Python binds the outermost operator of some code."""
+    """Python's precedence of the outermost operator in generated code."""
 
     COMPARISON = 1
     OR = 2
@@ -42,22 +42,22 @@ class Binding(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Value:
-    """The code of a part of an expression.
+    """The pandas code of a subexpression.
 
     Attributes:
-        code: Gives a Series, or with ``is_single`` one value for all rows.
-        kind: What it holds. A ``boolean`` that is no bare column is never missing.
-        binding: Of the code, for brackets around it.
-        is_single: See ``code``.
-        constant: The value where it does not depend on the table, else UNDEFINED.
-        column: The name, where it is a bare column.
+        code: Evaluates to a Series, or to a scalar if ``is_single``.
+        kind: Its type. A computed ``boolean`` is never missing.
+        binding: The code's precedence, for parentheses.
+        is_single: It is a scalar.
+        constant: The value if it does not depend on the table, else UNDEFINED.
+        column: The name, if it is a bare column.
         has_zone: Its dates have a time zone.
-        array: Shorter code that gives an array, which will do for a whole new column.
-        span: Its place in the text.
-        is_whole: It holds integers of 64 bits; None where nobody has looked.
-        bound: No absolute value of these is larger; None where nobody has looked.
+        array: Shorter code for an array, which is enough to assign a new column.
+        span: Its position in the formula.
+        is_whole: It holds 64-bit integers; None if not checked yet.
+        bound: An upper bound of their absolute values; None if not checked yet.
         is_decimal: It holds Decimals, which become floats where a plain number is needed.
-        has_gaps: It is a calculated boolean that may be missing after all.
+        has_gaps: It is a computed boolean that may be missing after all.
         is_numeral: It is a cell of a numeric text column, and converts like that column.
     """
 
@@ -77,12 +77,12 @@ class Value:
     is_numeral: bool = False
 
     def within(self, binding: int = Binding.ATOM) -> str:
-        """Return the code as an operand of something that binds so tightly."""
+        """Return the code, in parentheses if its precedence is below ``binding``."""
         return self.code if self.binding >= binding else f"({self.code})"
 
 
 def constant(value: Any, span: Span | None = None) -> Value:
-    """Return a number, a text, a truth or None as a value."""
+    """Return a number, string, boolean or None as a `Value`."""
     kinds: dict[type, Kind] = {bool: "boolean", int: "number", float: "number", str: "text"}
     code = "np.nan" if value is None else literal(value)
     binding = Binding.SIGN if code.startswith("-") else Binding.ATOM
@@ -100,7 +100,6 @@ class Scope:
     """
 
     def __init__(self, table: Table, field: str) -> None:
-        """Take the table, and the field that errors name."""
         self.table = table
         self.field = field
         self.may_be_na = self.may_gain_na = False
@@ -165,7 +164,7 @@ class Scope:
         return self.series(number).code
 
     def series(self, value: Value) -> Value:
-        """Return a value as one that has a cell for each row."""
+        """Broadcast a scalar value to a Series."""
         if not value.is_single:
             return value
         code = f"pd.Series({value.code}, index={self.table}.index)"
@@ -174,10 +173,10 @@ class Scope:
         )
 
     def to(self, kind: Kind, value: Value) -> Value:
-        """Return a value as one of a kind, converted where people would expect that.
+        """Convert a value to a type, where users would expect an implicit conversion.
 
         Raises:
-            FieldError: It cannot be one.
+            FieldError: It cannot be converted.
         """
         if kind == "duration":
             return self._duration(value)
@@ -244,7 +243,7 @@ class Scope:
         raise self._unsuited(kind, value)
 
     def alike(self, *values: Value) -> list[Value]:
-        """Return values in the one kind in which they can be compared or mixed.
+        """Convert values to a common type in which they can be compared or combined.
 
         Raises:
             FieldError: There is none.

@@ -35,10 +35,15 @@ _AVERAGE_DEVIATION = math.sqrt(SMOOTHING / (2 - SMOOTHING))
 
 
 class Extremes:
-    """A view of plain data, which it changes in place."""
+    """Adaptive anomaly score, based on the extremes that a series has repeatedly reached.
+
+    Real measurements have heavy tails, so they often exceed a multiple of the typical deviation.
+    This method widens the deviation until recurring extremes raise no alarm, unless they are
+    isolated spikes. The constants were chosen on the tuning half of the benchmark ``series``.
+    """
 
     def __init__(self, data: dict[str, Any]) -> None:
-        """Take the data, which is empty at first."""
+        """Wrap the state dict, which starts empty and is updated in place."""
         if not data:  # the tracks: value above, value below, average above, average below
             data.update(count=0, average=0.0, block=[[]] * 4, blocks=[], recurring=[0.0] * 4)
         self._data = data

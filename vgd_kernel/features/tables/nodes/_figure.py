@@ -1,4 +1,4 @@
-"""Rows as a Plotly figure, in Plotly's JSON: ``{"data": [traces], "layout": {...}}``.
+"""Builds a Plotly figure from rows, as JSON: ``{"data": [traces], "layout": {...}}``.
 
 Built by hand, not by plotly.express: a stream draws a figure per message, and express takes 70 ms
 and a DataFrame for what is a few lists here. Source: Plotly's figure reference.
@@ -25,7 +25,7 @@ COLORS = (
     "#4269d0", "#efb118", "#ff725c", "#6cc5b0", "#3ca951", "#ff8ab7", "#a463f2", "#97bbf5",
     "#9c6b4e", "#9498a0",
 )  # fmt: skip
-"""Observable 10: they differ on light and on dark paper."""
+"""The Observable 10 palette, which works on light and dark backgrounds."""
 
 MOST_FACETS, MOST_COLORS = 24, 200
 
@@ -52,7 +52,7 @@ _PLACES = {
 
 @dataclass(frozen=True, slots=True)
 class Chart:
-    """What is drawn; see the fields of the plot node. All but the kind may be empty."""
+    """A chart's settings, as in the plot node. All but the kind may be empty."""
 
     kind: Kind
     x: str = ""
@@ -69,15 +69,15 @@ class Chart:
 
 
 def completed(chart: Chart, columns: Sequence[str], numbers: Sequence[str]) -> Chart:
-    """Return a chart whose empty fields have the columns that suit them, and no others.
+    """Return a chart with suitable columns in its empty fields, and unused fields cleared.
 
     Args:
-        chart: As the form has it.
-        columns: Of the table.
-        numbers: Those that hold numbers.
+        chart: The settings from the form.
+        columns: The table's columns.
+        numbers: The numeric ones.
 
     Raises:
-        FieldError: A column is not there, or none has numbers.
+        FieldError: A column is missing, or none is numeric.
     """
     if chart.kind == "map":
         chart = replace(_placed(chart, columns), x="", y=())
@@ -116,7 +116,7 @@ def completed(chart: Chart, columns: Sequence[str], numbers: Sequence[str]) -> C
 
 
 def _placed(chart: Chart, columns: Sequence[str]) -> Chart:
-    """Return a map with either coordinates or countries; their columns are known by name."""
+    """Return a map chart with coordinate or country columns, detected by name."""
     guesses = {
         field: next((c for word in words for c in columns if word in _words(c)), "")
         for field, words in _PLACES.items()
@@ -150,10 +150,10 @@ def _has_numbers(rows: Sequence[Row], name: str) -> bool:
 
 
 def draw(rows: Sequence[Row], chart: Chart) -> Json:
-    """Return the figure of rows, for a chart that is `completed`; a summary is made before.
+    """Return the figure for rows that are already aggregated and a `completed` chart.
 
     Raises:
-        FieldError: A column has too many values for a colour or a panel each.
+        FieldError: The color or facet column has too many distinct values.
     """
     panels = _grouped(rows, chart.facet, MOST_FACETS, "facet") or {None: []}
     colors = list(_grouped(rows, chart.color, MOST_COLORS, "color"))
@@ -210,7 +210,7 @@ def _traces(rows: Sequence[Row], chart: Chart, colors: list[Any]) -> Iterator[Js
             label = _label(group) + (f", {name}" if names[1:] else "") if chart.color else name
             trace = _points(members, chart) if chart.kind == "map" else _trace(members, chart, name)
             trace["name"] = as_text(label)
-            if chart.facet:  # the same colour in each panel
+            if chart.facet:  # the same color in each panel
                 color = COLORS[(colors.index(group) * len(names) + at) % len(COLORS)]
                 trace["marker"] = {"color": color, **trace.get("marker", {})}
             yield trace
@@ -247,7 +247,7 @@ def _points(rows: Sequence[Row], chart: Chart) -> Json:
 
 
 def _heat_map(rows: Sequence[Row], chart: Chart) -> Json:
-    """Return the values by X and Y; without a column of values, the table itself in colours."""
+    """Return a heatmap trace of values by X and Y, or of the table's own cells."""
     trace: Json = {"type": "heatmap", "coloraxis": "coloraxis", "xgap": 1, "ygap": 1}
     if chart.value:
         across = _cells(rows, chart.x) if chart.x else [""] * len(rows)
@@ -263,7 +263,7 @@ def _heat_map(rows: Sequence[Row], chart: Chart) -> Json:
 
 
 def _in_order(values: list[Any]) -> list[Any]:
-    """Return each value once; numbers and dates ascend, words stay as they came."""
+    """Return the distinct values; numbers and dates are sorted, strings are not."""
     distinct = [value for value in dict.fromkeys(values) if value is not None]
     are_dates = all(isinstance(v, str) and _DATE.match(v) for v in distinct)
     are_numbers = all(isinstance(value, (int, float)) for value in distinct)
@@ -336,7 +336,7 @@ def _label(value: Any) -> str:
 
 
 def as_text(value: Any) -> Any:
-    """Return a value so that Plotly shows it as it is."""
+    """Escape or convert a value so that Plotly shows it literally."""
     if type(value) is str:  # Plotly would take these tags for markup
         return _TAG.sub("&lt;", value) if "<" in value else value
     if isinstance(value, (datetime.datetime, datetime.date)):

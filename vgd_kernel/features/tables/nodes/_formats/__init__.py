@@ -1,13 +1,12 @@
-"""How *read table* makes a DataFrame of files as people have them, and `writing` goes back.
+"""File formats and type inference for *read table* and *write table*.
 
-`sources` finds the files, and `files` tells what each is. Text and workbooks become rows, in
-which `layout` finds the header and the footer; `columns` then gives each column its type. The
-layout is guessed from both ends of a file, a type from the whole column. What cannot be told is
-not guessed: the column stays text, and a warning says which field settles it.
+`sources` finds the files, and `files` detects their formats. Text and workbooks become rows, in
+which `layout` finds the header and the footer; `columns` then infers each column's type. The layout
+is guessed from both ends of a file, a type from the whole column. An ambiguous column stays text,
+and a warning names the field that resolves it.
 
-`script_reading` and `script_writing` are plain pandas, and are copied into exported scripts.
-
-All modules but `terms` import Arrow and pandas, so nodes import them in a thread.
+`script_reading` and `script_writing` are plain pandas, and are copied into exported scripts. All
+modules but `options` import Arrow and pandas, so nodes import them in a thread.
 """
 
 HAS_NODES = False

@@ -1,4 +1,4 @@
-"""The cells of a table by column, in Arrow's arrays, before the columns have their types."""
+"""Raw cells stored by column in Arrow arrays, before type inference."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import pyarrow as pa
 from vgd_kernel.features.tables.nodes._formats.script_writing import duration_text
 
 TEXT = pa.large_string()
-"""pandas keeps texts in this type, so they are not copied."""
+"""The type in which pandas stores strings, so that they are not copied."""
 
 _KINDS = {
     int: "number", float: "number", bool: "boolean", datetime.date: "date",
@@ -23,14 +23,13 @@ _KINDS = {
 
 @dataclass(slots=True)
 class Column:
-    """Cells of which each is a text, a value of the file's own type, or empty in both arrays.
+    """A column whose cells are each a string, a natively typed value, or null in both arrays.
 
     Attributes:
         name: Unique in its table.
-        texts: None when no cell is a text.
-        values: Numbers, dates or booleans; None when no cell is one.
-        objects: The cells as they came, where they are lists or bytes, or must stay as they are
-            when the column is text.
+        texts: The strings; None if there are none.
+        values: Numbers, dates or booleans; None if there are none.
+        objects: The original cells, if they are lists or bytes or must be preserved as text.
     """
 
     name: str
@@ -44,11 +43,11 @@ class Cells:
     """A table without its header and footer.
 
     Attributes:
-        columns: In order.
-        rows: The number that each row has in the file, as a spreadsheet shows it.
-        decimal: The mark that a number which fits both is taken to have; empty: nobody knows.
-        total: The number and the cells of a last row that was held back: it is a total if it adds
-            up, else a row like the others.
+        columns: In file order.
+        rows: Each row's number in the file, as a spreadsheet shows it.
+        decimal: The decimal separator assumed for ambiguous numbers; empty if unknown.
+        total: The number and cells of a withheld last row. It is a total if it adds up, and data
+            otherwise.
     """
 
     columns: list[Column]
@@ -58,12 +57,12 @@ class Cells:
 
 
 def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Column:
-    """Return Python's values as a column; the commonest type beside text stays what it is.
+    """Build a column from Python values; the most common nonstring type is preserved.
 
     Args:
-        name: Of the column.
-        cells: An empty text is an empty cell, as None is.
-        is_exact: The file keeps types apart, so that its texts are meant as they stand.
+        name: The column's name.
+        cells: An empty string or None is an empty cell.
+        is_exact: The format has types, so its strings are preserved verbatim.
     """
     counts = Counter(map(type, cells))
     if counts.keys() & {list, dict, bytes}:
@@ -89,7 +88,7 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
             texts = [None if type(cell) in own else text_of(cell) or None for cell in cells]
         try:
             column.texts = pa.chunked_array([pa.array(texts, TEXT)])
-        except UnicodeEncodeError:  # half a character, as JSON can write it
+        except UnicodeEncodeError:  # a lone surrogate, which JSON allows
             whole = [text and text.encode(errors="replace").decode() for text in texts]
             column.texts, column.objects = pa.chunked_array([pa.array(whole, TEXT)]), None
     return column
@@ -124,7 +123,7 @@ def text_of(cell: Any) -> str:
 
 def unique_names(names: Sequence[str]) -> list[str]:
     """Return a name for each column: ``column 3`` for none, ``price 2`` for the second price."""
-    names = [name.encode(errors="replace").decode() for name in names]  # JSON has half letters
+    names = [name.encode(errors="replace").decode() for name in names]  # lone surrogates
     taken = dict.fromkeys(names, 0)
     result = []
     for at, name in enumerate(names, 1):

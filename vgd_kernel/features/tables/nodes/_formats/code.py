@@ -1,4 +1,4 @@
-"""A reading as the call of pandas that gives the same table, for ``flow.to_python()``."""
+"""Generates the pandas code that reads a file like *read table*, for ``flow.to_python()``."""
 
 from __future__ import annotations
 

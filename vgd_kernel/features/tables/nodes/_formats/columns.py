@@ -1,4 +1,4 @@
-"""Gives each column its type, by all of its cells, and names the cells that do not fit it."""
+"""Column type inference, with warnings about the cells that do not fit the type."""
 
 from __future__ import annotations
 
@@ -53,13 +53,13 @@ _YES, _NO = ("yes", "y", "ja", "oui", "sí", "si", "1", "x"), ("no", "n", "nein"
 
 TRIM = (r"^\s+|\s+$", "")
 NARROW = ("NFKC", "")
-"""The step that makes plain digits of the wide ones of East Asian keyboards."""
+"""The cleanup step that converts full-width East Asian digits to ASCII."""
 
 UNGUARD = (r"^'('*[=+\-@\t\r])", r"\1")
-"""The step that takes back the apostrophe by which a CSV file keeps a cell from being a formula."""
+"""The cleanup step that removes the apostrophe with which a CSV file escapes a formula."""
 
 _FAR_YEAR = 2040
-"""From here on, a year of two digits is as likely one of birth, a century earlier."""
+"""From this year on, a two-digit year may as well be a birth year a century earlier."""
 
 _NAMED_CELLS = 5
 _NAMED_COLUMNS = 5
@@ -76,15 +76,15 @@ _ADVICE = {
 
 @dataclass(slots=True)
 class Typed:
-    """A column with its type.
+    """A column after type inference.
 
     Attributes:
-        values: An array of Arrow, or a list of Python's objects.
-        rule: How they were made.
-        misfits: Position and text of the first cells that did not fit.
-        misfit_count: How many there are.
-        expected: The type that those cells lack, if the column stays text to keep them.
-        remark: Why it stays text although it looks like more.
+        values: An Arrow array, or a list of Python objects.
+        rule: How they were parsed.
+        misfits: Position and text of the first invalid cells.
+        misfit_count: The number of invalid cells.
+        expected: The type that those cells violate, if the column stays text to preserve them.
+        remark: Why the column stays text although it resembles another type.
     """
 
     values: Any
@@ -96,10 +96,10 @@ class Typed:
 
 
 def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, Typed]:
-    """Return the columns with their types; a doubt in one is settled by the others if they agree.
+    """Infer all column types; if the other columns agree, they resolve an ambiguous one.
 
     Raises:
-        TableError: A cell does not fit, and the reading is strict.
+        TableError: A cell is invalid in strict mode.
     """
     typed = {column.name: type_column(column, options) for column in cells.columns}
     for name, rule in reading.rules.items():  # of columns that the reader has converted itself
@@ -209,7 +209,7 @@ def _report(name: str, typed: Typed, reading: Reading) -> None:
 
 
 def type_column(column: Column, options: Options) -> Typed:
-    """Return one column with the type that the person has set, or that its cells have."""
+    """Convert a column to its configured or inferred type."""
     forced = options.types.get(column.name, "")
     own_kind = _kind_of(column.values)
     if column.texts is None and column.values is None:
@@ -246,7 +246,7 @@ def _as_floats(numbers: Any, *, may_round: bool) -> Any:
 
 
 def _serial_days(column: Column) -> Typed | None:
-    """Return a column as numbers if they can be the days by which Excel counts: 1927 to 2118."""
+    """Return a column as numbers if they can be Excel serial dates from 1927 to 2118."""
     typed = type_column(column, Options())
     if typed.rule.kind == "text" or _kind_of(typed.values) != "number":
         return None
@@ -295,7 +295,7 @@ def _converted(column: Column, kind: str, options: Options, sample: list[str]) -
         if fitting and values.type != column.values.type and kind == "date":
             raise MixedDatesError("only some of its timestamps have a time zone")
         own = column.values
-        if fitting and values.type != own.type:  # whole numbers beside fractions
+        if fitting and values.type != own.type:  # integers mixed with fractions
             own, values = (_as_floats(each, may_round=is_forced) for each in (own, values))
         values = pc.coalesce(own, values) if fitting else own
         fitting = len(values) - values.null_count
@@ -358,7 +358,7 @@ def _likely_kind(sample: list[str]) -> str:
     for kind, fits in (("date", looks_like_date), ("number", looks_like_number)):
         if 2 * sum(map(fits, cells)) >= len(cells) > 0:
             return kind
-    return "text" if cells or not sample else "number"  # its values may stand further down
+    return "text" if cells or not sample else "number"  # values may follow further down
 
 
 def _booleans(texts: Any, *, is_forced: bool) -> tuple[Any, Rule]:
@@ -399,13 +399,13 @@ def _as_text(column: Column) -> Typed:
 
 
 def holds(texts: Any, sought: bytes) -> bool:
-    """Tell whether some bytes may be in a column; it looks at gigabytes a second."""
+    """Return whether a byte sequence may occur in a column; scans gigabytes per second."""
     buffers = (chunk.buffers()[2] for chunk in texts.chunks)
     return any(buffer is not None and sought in bytes(buffer) for buffer in buffers)
 
 
 def to_series(values: Any) -> pd.Series[Any]:
-    """Return typed values for pandas; whole numbers and booleans stay such beside empty cells."""
+    """Convert typed values to a Series, with nullable integers and booleans if needed."""
     if isinstance(values, Sequence):
         return pd.Series(values, dtype=object)
     with_gaps = {pa.int64(): pd.Int64Dtype(), pa.bool_(): pd.BooleanDtype()}

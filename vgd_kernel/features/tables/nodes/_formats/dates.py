@@ -1,4 +1,4 @@
-"""Dates as they are written anywhere: ``31.01.2024``, ``1/31/24 2:30 PM``, ``31 janv. 2024``."""
+"""Parses dates in many locales: ``31.01.2024``, ``1/31/24 2:30 PM``, ``31 janv. 2024``."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.features.tables.nodes._formats.zones import MIXED_ZONES
 from vgd_kernel.features.tables.nodes._helpers.times import zone_of
 
 MOST_FORMATS = 8
-"""Ways of writing that one column may have."""
+"""Most date formats in one column."""
 
 _MONTH_NAMES = (
     "january januar jänner janvier enero gennaio januari janeiro",
@@ -60,20 +60,19 @@ class MixedDatesError(Exception):
 
 
 def looks_like_date(text: str) -> bool:
-    """Tell whether a cell is written like a date."""
     return bool(_ROUGHLY.match(text)) and bool(_format_of(re.sub(_ORDINAL, r"\1", text), "dmy"))
 
 
 def read_dates(texts: Any, order: DateOrder, *, is_forced: bool) -> tuple[Any, Rule]:
-    """Return the dates of a column, with nothing where a cell is none; local times are kept.
+    """Parse a column as dates, preserving local times; invalid cells become null.
 
     Args:
-        texts: The cells, trimmed.
-        order: Of day and month; empty: the one in which all cells are dates.
-        is_forced: The person has said that these are dates, so ``20240131`` is one.
+        texts: The trimmed cells.
+        order: The day and month order; if empty, the one that fits all cells.
+        is_forced: The user set the type to date, so ``20240131`` is accepted.
 
     Returns:
-        The values, or None when several orders fit (`Rule.doubt`); and how they were read.
+        The values, or None if several orders fit (`Rule.doubt`), and the parsing rule.
 
     Raises:
         MixedDatesError: No order fits all cells, or only some have a time zone.
@@ -114,7 +113,7 @@ def read_dates(texts: Any, order: DateOrder, *, is_forced: bool) -> tuple[Any, R
 
 
 def _is_closer(dates: pd.Series[Any], others: list[pd.Series[Any]]) -> bool:
-    """Tell whether dates lie closer together than in the other orders: days vary, years hardly."""
+    """Return whether these dates span less time than in the other field orders."""
     best = max(others, key=lambda each: each.count())
     if dates.count() < best.count() or 2 * best.count() <= dates.count():
         return dates.count() > best.count()
@@ -122,7 +121,7 @@ def _is_closer(dates: pd.Series[Any], others: list[pd.Series[Any]]) -> bool:
 
 
 def _plain_days(texts: Any) -> Any:
-    """Return a column of nothing but days such as ``2024-01-31``, else None; it is fast."""
+    """Fast path: parse a column of only ISO dates such as ``2024-01-31``, else None."""
     if not pc.all(pc.match_substring_regex(texts, r"^[1-9]\d{3}-\d\d-\d\d$")).as_py():
         return None
     try:
@@ -132,7 +131,7 @@ def _plain_days(texts: Any) -> Any:
 
 
 def _choose(cells: pd.Series[Any], tries: dict[Any, pd.Series[Any]], formats: str) -> Any:
-    """Return the order that makes dates of most cells; empty when several do, differently."""
+    """Return the order that parses the most cells, or "" if tied orders disagree."""
     best = max(tries, key=lambda order: tries[order].count())
     for order, dates in tries.items():
         left_over = cells[dates.notna() & tries[best].isna()]
@@ -173,7 +172,7 @@ def _parse(
 
 
 def _format_of(text: str, order: DateOrder, *, is_forced: bool = False) -> str:
-    """Return the format that a cell is written in; empty when it is no date."""
+    """Return a cell's strptime format, or "" if it is not a date."""
     clock = ""
     if len(text) > 60:
         return ""

@@ -1,4 +1,4 @@
-"""CSV and its relatives. Arrow reads a large file; where it objects, Python's reader does."""
+"""Reads CSV and other delimited text. Large files use Arrow, with Python's csv as fallback."""
 
 from __future__ import annotations
 
@@ -50,19 +50,19 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
 )
 
 SAMPLE_BYTES = 128 * 1024
-"""So much of a file shows its layout; a file up to this size is not handed to Arrow."""
+"""Bytes sampled to detect the layout; files up to this size do not use Arrow."""
 
 TAIL_BYTES = 32 * 1024
-"""So much of its end shows its footer."""
+"""Bytes read from the end to detect the footer."""
 
 PIECE_BYTES = 4 * 2**20
-"""Arrow gets so much at a time: it holds several times what it is reading."""
+"""Bytes passed to Arrow at a time; it needs several times as much memory."""
 
 MOST_COLUMNS = 16_384
 """As in Excel."""
 
 _DIGITS = pa.large_binary()
-"""What becomes a number or is read again need not be checked for UTF-8."""
+"""Numeric columns are read as binary, which skips UTF-8 validation."""
 
 _MOST_THREADS = 8
 _CONTROLS = re.compile(r"[\0\x02-\x08\x0e-\x19\x1c-\x1d]")
@@ -109,7 +109,7 @@ def read_delimited(path: Path, options: Options, reading: Reading) -> Cells:
 
 
 def _has_row_names(rows: list[list[str]], header: Header, text: str, dialect: Dialect) -> bool:
-    """Tell whether it is the first column that lacks a name, as in files written by R."""
+    """Return whether the first column lacks a header, as in files written by R."""
     width = len(header.names) + 1
     if header.height != 1 or any(row and len(row) != width for row in rows[header.end :]):
         return False
@@ -222,7 +222,7 @@ def _parse(
     options: Options,
     reading: Reading,
 ) -> list[Any]:
-    """Return the columns; those that the sample shows to be plain have their types at once."""
+    """Parse the columns; Arrow converts those whose sampled cells need no cleanup."""
     sample = [row for row in body if len(row) == len(names) and filled(row)]
     rules: dict[str, Rule] = {}
     types = {}
@@ -238,7 +238,7 @@ def _parse(
     parsing = csv.ParseOptions(
         delimiter=dialect.separator,
         quote_char=dialect.quote or False,
-        newlines_in_values=has_lines,  # a later one is read right, or Arrow objects
+        newlines_in_values=has_lines,  # Arrow reads a later one correctly or raises
         ignore_empty_lines=False,  # so that rows keep their numbers
     )
     try:
@@ -253,7 +253,7 @@ def _parse(
 
 
 def _pieces(file: Any, start: int, end: int) -> Iterator[tuple[int, int]]:
-    """Yield stretches of whole lines."""
+    """Yield byte ranges of complete lines."""
     while start < end:
         cut = start + PIECE_BYTES
         rest = file.read_at(min(TAIL_BYTES, end - cut), cut).find(b"\n") if cut < end else -1
@@ -265,10 +265,10 @@ def _pieces(file: Any, start: int, end: int) -> Iterator[tuple[int, int]]:
 def _columns(
     file: Any, spans: list[tuple[int, int]], types: dict[str, Any], parsing: Any, decimal: str
 ) -> list[Any]:
-    """Return the columns in these types; numbers come as texts, which show their zeros.
+    """Read the columns in given types; numbers are read as strings to detect leading zeros.
 
     Raises:
-        ArrowInvalid: A cell is not of its type, or a row not as wide as the others.
+        ArrowInvalid: A cell has the wrong type, or a row has the wrong width.
     """
     readers: dict[Any, Callable[[Any], Any]] = {
         pa.int64(): whole_numbers,
@@ -299,14 +299,14 @@ def _columns(
 
 
 def _is_plain(rule: Rule) -> bool:
-    """Tell whether Arrow can only read such cells as we do, or object to them."""
+    """Return whether Arrow either parses such cells as we do or raises."""
     if rule.steps or rule.blanks or rule.thousands or rule.is_mixed or rule.caveat:
         return False
     return rule.kind == "number" or bool(rule.formats and all(map(_ISO.fullmatch, rule.formats)))
 
 
 def _is_regular(columns: list[Column], header: list[list[str]], body: list[list[str]]) -> bool:
-    """Tell whether nothing is there that Arrow passes over: an open quote, a second header."""
+    """Return False for problems that Arrow ignores: an open quote, a repeated header."""
     last = columns[-1].texts
     has_lines = any("\n" in cell for row in body for cell in row[-1:])
     if last is not None and not has_lines and holds(last, b"\n"):
@@ -315,7 +315,7 @@ def _is_regular(columns: list[Column], header: list[list[str]], body: list[list[
 
 
 def _has_row(columns: list[Column], row: list[str]) -> bool:
-    """Tell whether some row may have been written with these cells; ``2024`` fits among numbers."""
+    """Return whether some data row may equal these cells; ``2024`` can match a number."""
     pairs = []
     for column, cell in zip(columns, row, strict=False):
         if cell and column.texts is not None:

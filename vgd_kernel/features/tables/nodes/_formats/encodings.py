@@ -1,4 +1,4 @@
-"""The encoding of a table's file, with errors that point to the form's field."""
+"""Detects and decodes a table file's encoding, with errors that point to the form's field."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def report_encoding(data: bytes, encoding: str, options: Options, reading: Readi
 
 
 def decoded(data: bytes, encoding: str, *, is_whole: bool = True) -> str:
-    """Return the text, without the marks that some programs put at its ends.
+    """Decode bytes, stripping a BOM and trailing NUL or Ctrl-Z characters.
 
     Raises:
         TableError: It is not in this encoding.

@@ -1,4 +1,4 @@
-"""One file as a table, in the format that its first bytes show."""
+"""Reads one file as a table, detecting its format from its first bytes."""
 
 from __future__ import annotations
 
@@ -53,16 +53,16 @@ _READERS = {
 }  # fmt: skip
 _DURATION = pa.duration("us")
 _SEARCHED_ROWS = 200_000
-"""Up to so many rows, labels of subtotals are looked for."""
+"""Larger tables are not searched for subtotal labels."""
 
 _SMALL_BYTES = 2**20
 
 
 def read_file(source: Source, options: Options) -> Reading:
-    """Return the table of a file.
+    """Read the table in a file.
 
     Raises:
-        TableError: It holds none; the text goes on from "FILE: ".
+        TableError: It has no table. The caller prefixes the message with "FILE: ".
         OSError: It cannot be read.
     """
     format = _format_of(source, options)
@@ -141,7 +141,7 @@ def _format_of(source: Source, options: Options) -> Format:
 
 
 def _read_arrow(source: Source, format: str, options: Options, reading: Reading) -> pd.DataFrame:
-    """Return the table of a file that knows its types; only those that are set are changed."""
+    """Read a Parquet or Feather file, converting only columns with a configured type."""
     from pyarrow import feather, parquet
 
     try:
@@ -184,7 +184,7 @@ def _read_parquet(source: Source) -> Any:
 def _adds_up(
     cells: Cells, typed: dict[str, Typed], label: str, options: Options
 ) -> dict[str, bool]:
-    """Tell for each figure of the row that was held back whether it sums up its column."""
+    """Return, per column, whether the withheld row equals the column's sum or mean."""
     assert cells.total is not None, "only then there is a question"
     is_mean = bool(re.match(MEAN, label))
     tolerance = 1e-3 if is_plain_label(label) else 1e-6  # the rows may be rounded

@@ -1,4 +1,7 @@
-"""Totals and notes below a table. A row is skipped quietly only if it adds up or stands apart."""
+"""Detects totals and notes below a table.
+
+A row is skipped without a warning only if it adds up or is separated from the data.
+"""
 
 from __future__ import annotations
 
@@ -29,13 +32,13 @@ _NOTE = re.compile(r"(?i)\*+ ?\w+ |©|(?:source|quelle|note|stand)s? ?:|end(?: o
 def find_footer(
     last: Sequence[Row], body: Sequence[Row], options: Options, reading: Reading
 ) -> tuple[int, bool]:
-    """Return how many of the last rows are no data, and whether the first of them has to add up.
+    """Return the number of footer rows, and whether the first must be verified as a total.
 
     Args:
         last: The last rows below the header.
-        body: The first ones, which show what data looks like.
+        body: The first rows, as examples of data.
         options: May set the number.
-        reading: Hears what is left out.
+        reading: Receives notes and warnings about skipped rows.
     """
     end, verdict, footer = len(last), "", list[tuple[Row, str]]()
     body = body[: max(1, min(20, len(body) - 1))]
@@ -66,7 +69,7 @@ def find_footer(
 
 
 def _judge(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
-    """Tell what the last of the rows is."""
+    """Classify the last row."""
     row, places, width = rows[-1], filled(rows[-1]), max(map(len, body))
     if width < 2 or not any(map(filled, rows[:-1])):
         return "data"
@@ -91,7 +94,7 @@ def _judge(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
 
 
 def is_plain_label(label: str) -> bool:
-    """Tell whether a cell says "Total" or "Average" and no more, unlike "Total Tools"."""
+    """Return whether a cell is only "Total" or "Average", unlike "Total Tools"."""
     words = re.findall(r"\w+", re.sub(r"(?i)grand|sub|g[eé]n[eé]ral|\(.*\)", "", label))
     return len(words) == 1 and bool(re.match(TOTAL, label) or re.match(MEAN, label))
 
@@ -103,7 +106,7 @@ def _is_summary(row: Row) -> bool:
 
 
 def _is_apart(rows: Sequence[Row]) -> bool:
-    """Tell whether a total, or the only gap among the rows, parts the last one from the data."""
+    """Return whether a total, or the only blank row, separates the last row from the data."""
     for at in range(len(rows) - 2, -1, -1):
         if places := filled(rows[at]):
             if is_plain_label(text_of(rows[at][places[0]]).strip()):
