@@ -7,7 +7,7 @@ import json
 import pandas as pd
 import pytest
 
-from vgd_kernel.features.tables.inspection.summary import SHOWN_COLUMNS, frequent_values, summarise
+from vgd_kernel.features.tables.inspection.summary import SHOWN_COLUMNS, frequent_values, summarize
 
 DAY = datetime.date(2025, 3, 1)
 
@@ -29,7 +29,7 @@ DAY = datetime.date(2025, 3, 1)
     ],
 )
 def test_every_kind_of_column_has_a_histogram(cells, kind, counted, spread):
-    summary = json.loads(json.dumps(summarise(pd.DataFrame({"c": cells})), allow_nan=False))
+    summary = json.loads(json.dumps(summarize(pd.DataFrame({"c": cells})), allow_nan=False))
     [column] = summary["columns"]
     assert (column["type"], column["range"]) == (kind, spread)
     assert sum(count for _, count in column["bars"]) == counted
@@ -37,12 +37,12 @@ def test_every_kind_of_column_has_a_histogram(cells, kind, counted, spread):
 
 
 def test_bars_divide_the_range_evenly():
-    [column] = summarise(pd.DataFrame({"c": [0, 0.5, 6.5, 12]}))["columns"]
+    [column] = summarize(pd.DataFrame({"c": [0, 0.5, 6.5, 12]}))["columns"]
     assert [count for _, count in column["bars"]] == [2, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 1]
 
 
 def test_a_wide_table_offers_all_columns_and_shows_the_first():
-    summary = summarise(pd.DataFrame([range(100)], columns=["same"] * 100))
+    summary = summarize(pd.DataFrame([range(100)], columns=["same"] * 100))
     assert (len(summary["columns"]), len(summary["head"][0])) == (100, SHOWN_COLUMNS)
 
 

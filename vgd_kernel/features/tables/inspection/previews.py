@@ -17,7 +17,7 @@ from typing import Any
 
 from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.engine.confining import asked_policy
-from vgd_kernel.features.tables.inspection.summary import frequent_values, summarise
+from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
 from vgd_kernel.features.tables.inspection.upstream import (
     LastMessages,
     UnapprovedAddressError,
@@ -38,8 +38,8 @@ from vgd_kernel.services.inspection.questions import Ask
 
 logger = logging.getLogger(__name__)
 
-MOST_FILES = 300
-MOST_FOLDERS = 200
+MAX_FILES = 300
+MAX_FOLDERS = 200
 """Folders searched for table files, breadth first; a home directory may have a million."""
 
 SUFFIXES = (
@@ -61,9 +61,9 @@ class _Inputs:
     def summary(self, table: Any) -> dict[str, Any]:
         """Return a table's summary, cached for input tables."""
         if not any(table is arrival.msg.get("payload") for arrival in self.arrivals):
-            return summarise(table)
+            return summarize(table)
         if id(table) not in self.summaries:
-            self.summaries[id(table)] = table, summarise(table)
+            self.summaries[id(table)] = table, summarize(table)
         return self.summaries[id(table)][1]
 
 
@@ -101,7 +101,7 @@ class TablePreviews:
     async def files(self) -> list[str]:
         """Return the paths of the files in and below the flow's folder that may hold tables."""
         folder = absolute_file(self._services().__getitem__, "")
-        return await asyncio.to_thread(lambda: list(islice(_table_files(folder), MOST_FILES)))
+        return await asyncio.to_thread(lambda: list(islice(_table_files(folder), MAX_FILES)))
 
     async def preview(
         self,
@@ -145,7 +145,7 @@ class TablePreviews:
             upstream.needs_run = inputs.needs_run
             answer["inputs"] = _input_tables(node, inputs)
             preview = upstream.preview(node, inputs.arrivals)
-            return answer | _shown(preview, inputs, node)
+            return answer | _preview_response(preview, inputs, node)
         except UnapprovedAddressError as error:
             return answer | {"needs": "consent", "address": error.address}
         except FlowError as error:
@@ -170,12 +170,14 @@ class TablePreviews:
 
         In a subflow, the first instance's node is used. An unused subflow is compiled as a tab.
         """
-        home = str(entry.get("z", ""))
+        parent_id = str(entry.get("z", ""))
         entries = [{**entry, "d": False} if each["id"] == entry["id"] else each for each in flow]
-        instance = next((each["id"] for each in flow if each["type"] == f"subflow:{home}"), None)
+        instance = next(
+            (each["id"] for each in flow if each["type"] == f"subflow:{parent_id}"), None
+        )
         if instance is None:
             tab = {"type": "tab", "disabled": False}
-            entries = [{**each, **tab} if each["id"] == home else each for each in entries]
+            entries = [{**each, **tab} if each["id"] == parent_id else each for each in entries]
         environment = asked_by(entries).visible(self._environment())
         document = FlowDocument(self._with_secrets(FlowDocument(entries).entries()))
         plan = compile_flow(document, self._registry(), environment)
@@ -225,7 +227,7 @@ def _is_figure(payload: Any) -> bool:
     return isinstance(payload, Mapping) and {"data", "layout"} <= payload.keys()
 
 
-def _shown(preview: Preview, inputs: _Inputs, node: NodePlan) -> dict[str, Any]:
+def _preview_response(preview: Preview, inputs: _Inputs, node: NodePlan) -> dict[str, Any]:
     result = None
     if preview.table is not None:
         values = frequent_values(preview.table, set(strings_in(node.entry)))
@@ -248,7 +250,7 @@ def _shown(preview: Preview, inputs: _Inputs, node: NodePlan) -> dict[str, Any]:
 
 def _table_files(root: Path) -> Iterator[str]:
     folders = [Path()]
-    for folder in islice(folders, MOST_FOLDERS):
+    for folder in islice(folders, MAX_FOLDERS):
         try:
             with os.scandir(root / folder) as listing:
                 items = sorted(islice(listing, 5000), key=lambda item: item.name.lower())

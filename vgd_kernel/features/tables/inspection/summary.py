@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     import pandas as pd
 
-MOST_COLUMNS = 1000
+MAX_COLUMNS = 1000
 """Columns that a form offers."""
 
 SHOWN_COLUMNS = 40
@@ -18,10 +18,10 @@ SHOWN_COLUMNS = 40
 SHOWN_ROWS = 30
 BARS = 12
 
-MOST_VALUES = 200
+MAX_VALUES = 200
 """A form lists this many of a column's most frequent values; others must be typed."""
 
-LONGEST_CELL = 80
+MAX_CELL_LENGTH = 80
 
 _TYPES = {
     **dict.fromkeys(("integer", "floating", "mixed-integer-float", "decimal"), "number"),
@@ -31,7 +31,7 @@ _TYPES = {
 """Maps pandas' inferred types to ours; the default is text."""
 
 
-def summarise(table: pd.DataFrame) -> dict[str, Any]:
+def summarize(table: pd.DataFrame) -> dict[str, Any]:
     """Return ``rows`` and ``width`` (counts), ``columns`` and ``head``, as JSON data.
 
     A column has ``name``, ``type`` and ``example``; the first `SHOWN_COLUMNS` also ``missing``,
@@ -39,7 +39,7 @@ def summarise(table: pd.DataFrame) -> dict[str, Any]:
     """
     table = _with_index(table)
     columns, cells = [], []
-    for position, name in enumerate(table.columns[:MOST_COLUMNS]):
+    for position, name in enumerate(table.columns[:MAX_COLUMNS]):
         column = table.iloc[:, position]
         present = column.dropna() if position < SHOWN_COLUMNS else column.head(100).dropna()
         kind = type_of(present)
@@ -61,7 +61,7 @@ def frequent_values(table: pd.DataFrame, names: Container[str]) -> dict[str, lis
     return {
         str(name): [
             (_full_text(value), int(count))
-            for value, count in _counts(table.iloc[:, position].dropna()).head(MOST_VALUES).items()
+            for value, count in _counts(table.iloc[:, position].dropna()).head(MAX_VALUES).items()
         ]
         for position, name in enumerate(table.columns)
         if str(name) in names
@@ -84,7 +84,7 @@ def cell_text(value: Any) -> str:
     if isinstance(value, float):
         return f"{round(float(value), 4):.15g}" if abs(value) >= 1 else f"{value:.4g}"
     text = _full_text(value)
-    return text if len(text) <= LONGEST_CELL else f"{text[: LONGEST_CELL - 1]}…"
+    return text if len(text) <= MAX_CELL_LENGTH else f"{text[: MAX_CELL_LENGTH - 1]}…"
 
 
 def _full_text(value: Any) -> str:

@@ -24,7 +24,7 @@ from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.variables import Snapshots
 
-MOST_STEPS = 200
+MAX_STEPS = 200
 """Longest chain of steps that is previewed; Python's stack has room for some 300."""
 
 _ADDRESS = re.compile(r"(?!file:)[a-z][a-z0-9+]*://\S+", re.IGNORECASE)
@@ -79,15 +79,15 @@ class LastMessages:
 
     def tap(self, run: Run) -> list[Callable[[], None]]:
         """Tap nodes whose senders have no preview; return functions that remove the taps."""
-        ends = []
+        removers = []
         nodes = {id: plan for id in run.counters() if (plan := run.plan_of(id)) is not None}
         for id, node in nodes.items():
             if hasattr(node.config, "preview"):
                 senders = [sender.config for sender, _ in senders_of(nodes, id)]
                 if not senders or not all(hasattr(sender, "preview") for sender in senders):
                     take = partial(self._take, id, max(1, len(senders)))
-                    ends.append(run.tap(id, take, takes_deferred=True))
-        return ends
+                    removers.append(run.tap(id, take, takes_deferred=True))
+        return removers
 
     def of(self, node: str) -> list[tuple[Message, bool]]:
         """Return a node's messages, each with whether it was truncated. Thread-safe."""
@@ -136,14 +136,14 @@ class Upstream:
     variables: Callable[[], Variables] = Snapshots
     _results: dict[str, tuple[Mapping[str, Any], Sequence[Any]]] = field(default_factory=dict)
 
-    def arrivals(self, id: str, way: tuple[str, ...] = ()) -> list[Arrival]:
+    def arrivals(self, id: str, visited: tuple[str, ...] = ()) -> list[Arrival]:
         """Return a node's input messages; ``visited`` is the traversal's path so far.
 
         Raises:
             FlowError: An upstream step fails; the message names it.
         """
-        if len(way) > MOST_STEPS:
-            raise FlowError(f"Cannot preview a node with more than {MOST_STEPS} upstream steps.")
+        if len(visited) > MAX_STEPS:
+            raise FlowError(f"Cannot preview a node with more than {MAX_STEPS} upstream steps.")
         arrivals, unknown = [], []
         for sender, port in senders_of(self.plan.nodes, id):
             origin = sender.id, _label(sender)
@@ -155,8 +155,8 @@ class Upstream:
                 arrivals.append(Arrival(*origin, {"payload": self._value_of(sender.config)}))
             elif not isinstance(sender.config, Previews):
                 unknown.append(origin)
-            elif sender.id != id and sender.id not in way:
-                msg, ports = self._result(sender, (*way, id))
+            elif sender.id != id and sender.id not in visited:
+                msg, ports = self._result(sender, (*visited, id))
                 if port < len(ports) and ports[port] is not None:
                     arrivals.append(Arrival(*origin, {**msg, "payload": ports[port]}))
         return [*arrivals, *self._last_seen(id, unknown, arrivals)]
@@ -221,11 +221,11 @@ class Upstream:
         return [Arrival(*origin, msg) for msg, _ in seen]
 
     def _result(
-        self, node: NodePlan, way: tuple[str, ...]
+        self, node: NodePlan, visited: tuple[str, ...]
     ) -> tuple[Mapping[str, Any], Sequence[Any]]:
         """Return the message that a step would send, and its payload on each port."""
         if node.id not in self._results:
-            arrivals = self.arrivals(node.id, way)
+            arrivals = self.arrivals(node.id, visited)
             try:
                 preview = self.preview(node, arrivals)
             except UnapprovedAddressError:

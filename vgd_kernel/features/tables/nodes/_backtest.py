@@ -29,7 +29,7 @@ CAUTION = 2.0
 FEW_TRIALS = 30
 """With fewer, one standard error is enough for "same as last season"."""
 
-FEWEST_TRIALS = 4
+MIN_TRIALS = 4
 _NAIVE = ("last", "season", *CYCLES_S)
 _SMOOTHING = 0.2
 _INTERVAL = 2.5
@@ -123,8 +123,8 @@ class Backtest:
 
     def pooled(self, other: Backtest) -> Backtest:
         """Return the errors of both, for a horizon between them."""
-        ours, theirs = self._data["errors"], other._data["errors"]
-        errors = {name: list(map(add, ours[name], theirs[name])) for name in ours if name in theirs}
+        left, right = self._data["errors"], other._data["errors"]
+        errors = {name: list(map(add, left[name], right[name])) for name in left if name in right}
         return Backtest(self._data | {"errors": errors}, self.ahead_s)
 
     def choose(
@@ -132,7 +132,7 @@ class Backtest:
     ) -> Estimate | None:
         """Return the forecast of a method, or of the best one for ``auto``."""
         errors = self._data["errors"]
-        tried = [name for name in forecasts if name in errors and errors[name][2] >= FEWEST_TRIALS]
+        tried = [name for name in forecasts if name in errors and errors[name][2] >= MIN_TRIALS]
         if method == "auto" and tried and (trend is None or "trend" in tried):
             naive = min((x for x in tried if x in _NAIVE), key=self._relative_error, default="last")
             method = min(tried, key=lambda name: self._relative_error(name, naive))

@@ -27,10 +27,10 @@ from vgd_kernel.model.table_values import own_rows
 if TYPE_CHECKING:
     import pandas as pd
 
-MOST_POINTS = 20_000
+MAX_POINTS = 20_000
 """Most rows that are drawn; more make the browser's SVG slow and add no detail."""
 
-_MOST_HEAT_CELLS = 250_000
+_MAX_HEAT_CELLS = 250_000
 _BINS = 60
 _QUANTILES = 200
 _COUNT, _ROW = "count", "row"
@@ -53,15 +53,15 @@ def figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
     """
     rows = plain_rows(value)
     if rows is not None and not (chart.summary or chart.kind in ("heatmap", "map")):
-        whole = complete_for_rows(chart, rows)
-        if not whole.summary:
-            return draw(rows, whole), len(rows)
+        resolved = complete_for_rows(chart, rows)
+        if not resolved.summary:
+            return draw(rows, resolved), len(rows)
     frame, warnings = _with_numbers(to_frame(value), chart)
     frame, chart = _prepared(frame, chart)
-    shown, chart = _summarised(frame, chart) if chart.summary else (frame, chart)
+    shown, chart = _aggregated(frame, chart) if chart.summary else (frame, chart)
     layout: Json = {}
-    if len(shown) > MOST_POINTS and not chart.region and chart.kind != "heatmap":
-        shown, chart, layout = _condensed(shown, chart)
+    if len(shown) > MAX_POINTS and not chart.region and chart.kind != "heatmap":
+        shown, chart, layout = _downsampled(shown, chart)
     if chart.kind == "heatmap":
         _refuse_many_cells(shown, chart)
     figure = draw(own_rows(shown[_used(chart, shown)]), chart)
@@ -101,7 +101,7 @@ def _prepared(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
     keys = _keys(chart)
     is_once = chart.kind in ("bar", "heatmap") or chart.region
     if is_once and keys and (chart.x or chart.region) and not chart.summary:
-        is_repeated = frame.head(MOST_POINTS).duplicated(keys).any() or frame.duplicated(keys).any()
+        is_repeated = frame.head(MAX_POINTS).duplicated(keys).any() or frame.duplicated(keys).any()
         usual: Summary = "sum" if chart.kind == "bar" else "mean"
         chart = replace(chart, summary=usual if is_repeated else "")
     for name in _measures(chart) if chart.summary != "count" else ():
@@ -142,7 +142,7 @@ def _counter(chart: Chart) -> str:
     return _COUNT if _COUNT not in _keys(chart) else "rows"
 
 
-def _summarised(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
+def _aggregated(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
     """Aggregate to one row per mark, in table order; lines are sorted by X."""
     keys = _keys(chart)
     if not keys:
@@ -177,15 +177,15 @@ def _counted(chart: Chart) -> Chart:
 def _refuse_many_cells(frame: pd.DataFrame, chart: Chart) -> None:
     across = frame[chart.x].nunique() if chart.x else len(frame)
     down = frame[chart.y[0]].nunique() if chart.value else len(chart.y)
-    if across * down > _MOST_HEAT_CELLS:
+    if across * down > _MAX_HEAT_CELLS:
         raise FieldError(
             f"The heatmap would have {across:,} by {down:,} cells; the limit is "
-            f"{_MOST_HEAT_CELLS:,}. Choose columns with fewer distinct values, or round them.",
+            f"{_MAX_HEAT_CELLS:,}. Choose columns with fewer distinct values, or round them.",
             field="xColumn",
         )
 
 
-def _condensed(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, Json]:
+def _downsampled(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, Json]:
     """Downsample a large table to an equivalent chart, or to a sample with a subtitle."""
     import numpy as np
     import pandas as pd
@@ -198,13 +198,13 @@ def _condensed(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, 
     if chart.kind == "box" and are_numbers and not set(chart.y) & set(_keys(chart)):
         keys: Any = _keys(chart) or np.zeros(total)
         boxes = frame.groupby(keys, sort=False, observed=True)[list(chart.y)]
-        if boxes.ngroups <= MOST_POINTS / 20:
+        if boxes.ngroups <= MAX_POINTS / 20:
             return boxes.quantile(np.linspace(0, 1, _QUANTILES + 1)).reset_index(), chart, {}
     if not chart.x and chart.kind not in ("map", "box"):
         frame, chart = frame.assign(**{_ROW: frame.index}), replace(chart, x=_ROW)
     if chart.kind in ("line", "area") and are_numbers:
         series = frame.groupby(groups, observed=True).ngroups if groups else 1
-        stretch = frame.index // (2 * total * series * len(chart.y) // MOST_POINTS + 1)
+        stretch = frame.index // (2 * total * series * len(chart.y) // MAX_POINTS + 1)
         keep = pd.Index([0, total - 1])
         for name in chart.y:
             has_value = frame[name].notna().to_numpy()
@@ -212,8 +212,8 @@ def _condensed(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, 
             values = frame[has_value].groupby(by, observed=True, dropna=False)[name]
             keep = keep.union(values.idxmin().tolist()).union(values.idxmax().tolist())
         return frame.loc[keep], chart, {"remark": f"minimums and maximums of {total:,} rows"}
-    sample = frame.sample(MOST_POINTS, random_state=0).sort_index()
-    return sample, chart, {"remark": f"random sample of {MOST_POINTS:,} from {total:,} rows"}
+    sample = frame.sample(MAX_POINTS, random_state=0).sort_index()
+    return sample, chart, {"remark": f"random sample of {MAX_POINTS:,} from {total:,} rows"}
 
 
 def _binned(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, Json]:
@@ -221,7 +221,7 @@ def _binned(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, Jso
     import numpy as np
 
     values, layout = frame[chart.x], {}
-    if kind_of(values) == "number" and values.head(MOST_POINTS).nunique() > _BINS:
+    if kind_of(values) == "number" and values.head(MAX_POINTS).nunique() > _BINS:
         values = values.astype(float).where(lambda each: np.isfinite(each))
         rough = (values.max() - values.min()) / _BINS
         size = next(s for n in (1, 2, 5, 10) if (s := n * 10 ** np.floor(np.log10(rough))) >= rough)
@@ -229,7 +229,7 @@ def _binned(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart, Jso
         values = start + (np.floor((values - start) / size) + 0.5) * size
         layout = {"xbins": {"start": float(start), "size": float(size)}}
     elif kind_of(values) == "date":
-        values = values.dt.floor("h" if values.nunique() > MOST_POINTS else "us")
+        values = values.dt.floor("h" if values.nunique() > MAX_POINTS else "us")
     groups = frame.assign(**{chart.x: values}).groupby(_keys(chart), sort=False, observed=True)
     return groups.size().reset_index(name=WEIGHT), chart, layout
 
@@ -286,6 +286,6 @@ def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
 
 def guesses_of(value: Any, chart: Chart) -> dict[str, str]:
     """Return the inferred values of a chart's empty fields."""
-    whole = _prepared(_with_numbers(to_frame(value), chart)[0], chart)[1]
+    resolved = _prepared(_with_numbers(to_frame(value), chart)[0], chart)[1]
     fields = ("summary", "value", "latitude", "longitude", "region")
-    return {field: getattr(whole, field) for field in fields if getattr(whole, field)}
+    return {field: getattr(resolved, field) for field in fields if getattr(resolved, field)}

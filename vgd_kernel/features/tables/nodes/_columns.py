@@ -27,7 +27,7 @@ _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
 _OFFSET = r":\d\d(?:\.\d+)? ?[-+](?!00:?00|00$)\d\d(?::?\d\d)?$"
-_TRUTHS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
+_BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
 
 def numbers(table: Table, name: str, field: str) -> str:
@@ -43,7 +43,7 @@ def numbers(table: Table, name: str, field: str) -> str:
     if kind == "duration":
         return f"pd.to_timedelta({code})"
     if kind in ("date", "other"):
-        raise _unsuited(table, name, "numbers", advice, field)
+        raise _type_error(table, name, "numbers", advice, field)
     if is_category(table, name):
         code += '.astype("object")'
     if kind == "text":
@@ -95,7 +95,7 @@ def dates(table: Table, name: str, field: str) -> str:
         return f"{code}.astype({literal(f'datetime64[us, {zone}]' if zone else 'datetime64[us]')})"
     advice = 'Choose another column, or parse this one as dates with "dates and text".'
     if kind in ("number", "boolean", "duration", "other"):
-        raise _unsuited(table, name, "dates", advice, field)
+        raise _type_error(table, name, "dates", advice, field)
     code = f"iso_dates({texts(table, name)})" if kind == "text" else code
     return parsed_dates(table, name, f"parse_times({code})", advice, field)
 
@@ -217,7 +217,7 @@ def row_name(index: int) -> str:
     return f"row {index + 1} (index {index})"
 
 
-def _unsuited(table: Table, name: str, expected: str, advice: str, field: str) -> FieldError:
+def _type_error(table: Table, name: str, expected: str, advice: str, field: str) -> FieldError:
     assert table.frame is not None, "only a known table has a wrong type"
     column = table.frame[name]
     seen = cells(column, column.notna().to_numpy()) or f"values of type {column.dtype}"
@@ -276,9 +276,9 @@ def read_date(text: str) -> datetime.datetime | None:
         return None
 
 
-def read_truth(text: str) -> bool | None:
+def read_boolean(text: str) -> bool | None:
     """Parse ``true``, ``no``, ``1`` and the like; return None for other strings."""
-    return _TRUTHS.get(text.strip().lower())
+    return _BOOLEANS.get(text.strip().lower())
 
 
 def time_values(table: Table, name: str, kind: str, field: str) -> str:

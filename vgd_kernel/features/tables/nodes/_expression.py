@@ -28,7 +28,7 @@ from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.fields import Text, has_environment, tolerant
 
-_LONGEST_CODE = 50_000
+_MAX_CODE_LENGTH = 50_000
 """Some functions write an argument twice, so that nesting them doubles the code each time."""
 
 _ARITHMETIC: dict[str, tuple[Binding, Callable[[Any, Any], Any]]] = {
@@ -75,9 +75,9 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         value = call(scope, syntax.value, parts, syntax.span)
     else:
         value = operate(scope, syntax.value, parts, syntax.span)
-    if len(value.code) > _LONGEST_CODE or re.match(r"(\w*\(){150}", value.code):
-        rest = "Split it across several nodes."
-        raise scope.wrong("The expression is too complex", rest, syntax.span)
+    if len(value.code) > _MAX_CODE_LENGTH or re.match(r"(\w*\(){150}", value.code):
+        advice = "Split it across several nodes."
+        raise scope.wrong("The expression is too complex", advice, syntax.span)
     return replace(value, span=syntax.span)
 
 
@@ -90,11 +90,9 @@ def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None =
     if sign in ("and", "or"):
         binding, joint = (Binding.AND, " & ") if sign == "and" else (Binding.OR, " | ")
         least = Binding.SUM  # brackets around "a & b" in "a & b | c" help the reader
-        claims = [condition(scope, part) for part in parts]
-        codes = [
-            claim.code if claim.binding == binding else claim.within(least) for claim in claims
-        ]
-        return Value(joint.join(codes), "boolean", binding) if len(claims) > 1 else claims[0]
+        terms = [condition(scope, part) for part in parts]
+        codes = [claim.code if claim.binding == binding else claim.within(least) for claim in terms]
+        return Value(joint.join(codes), "boolean", binding) if len(terms) > 1 else terms[0]
     if sign == "not":
         return Value(f"~{condition(scope, parts[0]).within()}", "boolean", Binding.SIGN)
     if sign == "negative":
@@ -109,7 +107,7 @@ def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None =
         number = fitting(scope, number, bound, _negated)
         return replace(number, code=_negated(number), binding=Binding.SIGN, column=None, array="")
     if sign == "in":
-        return _among(scope, parts[0], parts[1:])
+        return _membership(scope, parts[0], parts[1:])
     return _binary(scope, sign, parts, span)
 
 
@@ -344,11 +342,11 @@ def _warn_of_codes(scope: Scope, *values: Value) -> None:
             )
 
 
-def _among(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
+def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
     for item in items:
         if item.constant is UNDEFINED:
-            rest = 'Use only constants in a list. To compare with columns, use "=" and "or".'
-            raise scope.wrong("The list contains a calculated value", rest, item.span)
+            advice = 'Use only constants in a list. To compare with columns, use "=" and "or".'
+            raise scope.wrong("The list contains a calculated value", advice, item.span)
     filled = [item for item in items if item.constant is not None]
     if value.kind == "boolean" and value.column is not None:
         subject, filled = value, [scope.to("boolean", item) for item in filled]

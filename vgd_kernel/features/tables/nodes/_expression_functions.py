@@ -16,7 +16,7 @@ from vgd_kernel.features.tables.nodes._table import Kind, literal
 from vgd_kernel.features.tables.preview import Term
 from vgd_kernel.model import UNDEFINED
 
-_LARGEST_COUNT = 10_000
+_MAX_COUNT = 10_000
 _ATOM = r"(?:\\.|\[[^\]]*\]|[^\\()\[|])"
 _NESTED_REPETITION = re.compile(rf"(?<!\\)\((?:\?:)?{_ATOM}[+*](?:{_ATOM}[?*])*\)[+*]")
 """``(a+)+`` and ``(\\w+ ?)*``: the slow patterns that people write by accident."""
@@ -37,7 +37,7 @@ _UNCHECKED = {"sum": "{0}.sum()", "running_sum": "{0}.cumsum()"}
 _OF_DURATIONS = ("abs", "mean", "median", "running_sum", "std", "sum")
 """Functions that return a duration for a duration."""
 
-_OTHER_NAMES = {
+_ALIASES = {
     "avg": "mean", "average": "mean", "len": "length", "strip": "trim", "isnull": "is_empty",
     "isna": "is_empty", "isblank": "is_empty", "ifnull": "coalesce", "fillna": "coalesce",
     "mid": "substring", "where": "if", "iif": "if", "ln": "log", "str": "text", "float": "number",
@@ -82,17 +82,17 @@ def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None)
     """
     function = FUNCTIONS.get(name)
     if function is None:
-        near = _OTHER_NAMES.get(name) or next(iter(get_close_matches(name, FUNCTIONS, n=1)), "")
+        near = _ALIASES.get(name) or next(iter(get_close_matches(name, FUNCTIONS, n=1)), "")
         advice = (
             f"Did you mean {near}?" if near else "See the node's help for the available functions."
         )
         place = span and (span[0], span[0] + len(name))
         raise scope.wrong(f"Unknown function {name}", f"{advice}", place)
     parameters = function.parameters
-    least = sum("=" not in parameter and parameter != "…" for parameter in parameters)
-    if len(arguments) < least or (len(arguments) > len(parameters) and "…" not in parameters):
-        seen = f"{name} was called with {len(arguments)} argument{'s' * (len(arguments) != 1)}"
-        raise scope.wrong(seen, f"Use {function.signature}.", span)
+    minimum = sum("=" not in parameter and parameter != "…" for parameter in parameters)
+    if len(arguments) < minimum or (len(arguments) > len(parameters) and "…" not in parameters):
+        problem = f"{name} was called with {len(arguments)} argument{'s' * (len(arguments) != 1)}"
+        raise scope.wrong(problem, f"Use {function.signature}.", span)
     if not isinstance(function.code, str):
         return function.code(scope, arguments)
     return _from_template(scope, name, function.code, arguments)
@@ -141,24 +141,24 @@ def check_pattern(pattern: str, field: str, span: Span | None = None) -> re.Patt
         FieldError: It is invalid or has nested quantifiers.
     """
     if nested := _NESTED_REPETITION.search(pattern):
-        rest = "Matching can take hours on a single string. Remove the outer quantifier."
-        raise wrong(f"The pattern has nested quantifiers in {nested[0]}", rest, field, span)
+        advice = "Matching can take hours on a single string. Remove the outer quantifier."
+        raise wrong(f"The pattern has nested quantifiers in {nested[0]}", advice, field, span)
     try:
         return re.compile(pattern)
     except (re.error, OverflowError, RecursionError) as error:
-        rest = "Escape special characters with a backslash."
-        raise wrong(f"Invalid regular expression ({error})", rest, field, span) from None
+        advice = "Escape special characters with a backslash."
+        raise wrong(f"Invalid regular expression ({error})", advice, field, span) from None
 
 
 def _fixed(scope: Scope, role: str, value: Value) -> str:
     """Return the code of an argument that has to be the same for all rows."""
     fixed = value.constant
     if role in _COUNTS:
-        least = {"digits": -15, "start": 1, "count": 1}[role]
-        most = 15 if role == "digits" else _LARGEST_COUNT
-        if type(fixed) is not int or not least <= fixed <= most:
-            rest = f"Use an integer from {least} to {most:,}."
-            raise scope.wrong(f"Invalid {role} argument", rest, value.span)
+        minimum = {"digits": -15, "start": 1, "count": 1}[role]
+        maximum = 15 if role == "digits" else _MAX_COUNT
+        if type(fixed) is not int or not minimum <= fixed <= maximum:
+            advice = f"Use an integer from {minimum} to {maximum:,}."
+            raise scope.wrong(f"Invalid {role} argument", advice, value.span)
         return str(fixed)
     if fixed is UNDEFINED or fixed is None:
         raise scope.wrong(
@@ -220,9 +220,9 @@ def _add_months(scope: Scope, arguments: Sequence[Value]) -> Value:
 
 def _unset_variable(scope: Scope, arguments: Sequence[Value]) -> Value:
     """Raise; a variable that is set has become a constant when the flow was compiled."""
-    rest = 'Declare it as a flow parameter, and put its name in quotes: env("LIMIT").'
-    seen = f"The variable {arguments[0].code} has no string, number or boolean value"
-    raise scope.wrong(seen, rest, arguments[0].span)
+    advice = 'Declare it as a flow parameter, and put its name in quotes: env("LIMIT").'
+    problem = f"The variable {arguments[0].code} has no string, number or boolean value"
+    raise scope.wrong(problem, advice, arguments[0].span)
 
 
 def _mixable(scope: Scope, *values: Value) -> list[Value]:

@@ -26,9 +26,9 @@ from vgd_kernel.features.tables.preview import FieldError
 
 Span = tuple[int, int]
 
-MOST_CHARACTERS = 4000
-MOST_TOKENS = 400
-MOST_LEVELS = 20
+MAX_CHARACTERS = 4000
+MAX_TOKENS = 400
+MAX_DEPTH = 20
 """These limits keep the parser far below Python's recursion limit."""
 
 WORDS = ("and", "or", "not", "in", "true", "false", "null")
@@ -98,10 +98,10 @@ def parse(text: str, field: str = "expression") -> Syntax:
     Raises:
         FieldError: It is invalid or too large. The error has the position.
     """
-    if len(text) > MOST_CHARACTERS:
-        rest = f"The limit is {MOST_CHARACTERS:,} characters. Split it across several nodes."
-        raise wrong("The expression is too long", rest, field, (MOST_CHARACTERS, len(text)))
-    return _Parser(text, field).whole()
+    if len(text) > MAX_CHARACTERS:
+        rest = f"The limit is {MAX_CHARACTERS:,} characters. Split it across several nodes."
+        raise wrong("The expression is too long", rest, field, (MAX_CHARACTERS, len(text)))
+    return _Parser(text, field).parse()
 
 
 def with_variables(text: str, lookup: Callable[[str], Any]) -> str:
@@ -119,9 +119,9 @@ def with_variables(text: str, lookup: Callable[[str], Any]) -> str:
 def _tokens(text: str, field: str) -> Iterator[_Token]:
     for count, match in enumerate(_TOKEN.finditer(text)):
         kind, word = str(match.lastgroup), match[0]
-        if count == MOST_TOKENS:
+        if count == MAX_TOKENS:
             rest = (
-                f"The limit is {MOST_TOKENS} names, values and operators. Split it across several "
+                f"The limit is {MAX_TOKENS} names, values and operators. Split it across several "
                 "nodes."
             )
             raise wrong("The expression is too long", rest, field, (match.start(), len(text)))
@@ -149,7 +149,7 @@ class _Parser:
         self._tokens = list(_tokens(text, field))[::-1]
         self._level = 0
 
-    def whole(self) -> Syntax:
+    def parse(self) -> Syntax:
         syntax = self._expression()
         if self._next.kind == "end":
             return syntax
@@ -177,11 +177,11 @@ class _Parser:
         )
         return wrong(seen, rest, self._field, token.span)
 
-    def _deeper(self, rule: Callable[[], Syntax]) -> Syntax:
+    def _nested(self, rule: Callable[[], Syntax]) -> Syntax:
         self._level += 1
-        if self._level > MOST_LEVELS:
+        if self._level > MAX_DEPTH:
             raise self._unexpected(
-                f"The limit is {MOST_LEVELS} levels of nesting. Split the expression across "
+                f"The limit is {MAX_DEPTH} levels of nesting. Split the expression across "
                 "several nodes."
             )
         syntax = rule()
@@ -199,7 +199,7 @@ class _Parser:
 
     def _claim(self) -> Syntax:
         if word := self._take("not"):
-            return _joined("not", self._deeper(self._claim), start=word.span)
+            return _joined("not", self._nested(self._claim), start=word.span)
         left = self._sum()
         if word := self._take("in", "not"):
             if (word.text == "not" and not self._take("in")) or not self._take("("):
@@ -219,15 +219,15 @@ class _Parser:
 
     def _signed(self) -> Syntax:
         if sign := self._take("-"):
-            return _joined("negative", self._deeper(self._signed), start=sign.span)
+            return _joined("negative", self._nested(self._signed), start=sign.span)
         base = self._atom()
-        return _joined("**", base, self._deeper(self._signed)) if self._take("**") else base
+        return _joined("**", base, self._nested(self._signed)) if self._take("**") else base
 
     def _atom(self) -> Syntax:
         if word := self._take(*_CONSTANTS):
             return Syntax("constant", _CONSTANTS[word.text], span=word.span)
         if self._take("("):
-            inner = self._deeper(self._expression)
+            inner = self._nested(self._expression)
             if not self._take(")"):
                 raise self._unexpected("Expected an operator or a closing parenthesis.")
             return inner
@@ -252,5 +252,5 @@ class _Parser:
         while not (closing := self._take(")")):
             if items and not self._take(","):
                 raise self._unexpected("Expected a comma or a closing parenthesis.")
-            items.append(self._deeper(self._expression))
+            items.append(self._nested(self._expression))
         return tuple(items), closing.span

@@ -181,7 +181,7 @@ class Scope:
         if kind == "duration":
             return self._duration(value)
         if value.kind == "duration" and kind != "text":
-            raise self._unsuited(kind, value)
+            raise self._type_error(kind, value)
         if value.column is not None:
             try:
                 result = self._column_to(kind, value, value.column)
@@ -194,7 +194,7 @@ class Scope:
     def _duration(self, value: Value) -> Value:
         if isinstance(value.constant, str):
             if (duration := _columns.read_duration(value.constant)) is None:
-                raise self._unsuited("duration", value)
+                raise self._type_error("duration", value)
             code = f"pd.Timedelta({literal(str(duration))})"
         elif value.kind == "number":
             if value.constant and isinstance(value.constant, int):
@@ -214,7 +214,7 @@ class Scope:
             if frame is not None and value.column and "pyarrow" in frame[value.column].dtype.name:
                 code += '.astype("timedelta64[ns]")'  # Arrow's cannot be multiplied by floats
         else:
-            raise self._unsuited("duration", value)
+            raise self._type_error("duration", value)
         return Value(code, "duration", is_single=value.is_single, span=value.span)
 
     def _calculated_to(self, kind: Kind, value: Value) -> Value:
@@ -240,7 +240,7 @@ class Scope:
             return Value(f'{self.series(value).within()}.astype("string")', kind, span=value.span)
         if kind == "number" and value.kind == "boolean":
             return Value(f'{self.series(value).within()}.astype("int64")', kind, span=value.span)
-        raise self._unsuited(kind, value)
+        raise self._type_error(kind, value)
 
     def alike(self, *values: Value) -> list[Value]:
         """Convert values to a common type in which they can be compared or combined.
@@ -302,7 +302,7 @@ class Scope:
             code = _columns.texts(table, name)
             self.may_be_na |= code != value.code
         elif value.kind not in ("boolean", "unknown"):
-            raise self._unsuited(kind, value)
+            raise self._type_error(kind, value)
         elif dtype.name != "bool":
             code += '.astype("boolean").fillna(False)'
         else:
@@ -322,12 +322,12 @@ class Scope:
                 has_zone=moment.tzinfo is not None,
                 span=value.span,
             )
-        read = _columns.read_number(text) if kind == "number" else _columns.read_truth(text)
+        read = _columns.read_number(text) if kind == "number" else _columns.read_boolean(text)
         if kind == "date" or read is None:
-            raise self._unsuited(kind, replace(value, kind="text"))
+            raise self._type_error(kind, replace(value, kind="text"))
         return constant(read, value.span)
 
-    def _unsuited(self, kind: Kind, value: Value) -> FieldError:
+    def _type_error(self, kind: Kind, value: Value) -> FieldError:
         seen, advice, frame = _NOUNS[value.kind], _ADVICE[kind], self.table.frame
         if isinstance(value.constant, str):
             seen = f'the text "{value.constant[:40]}"'

@@ -27,7 +27,7 @@ COLORS = (
 )  # fmt: skip
 """The Observable 10 palette, which works on light and dark backgrounds."""
 
-MOST_FACETS, MOST_COLORS = 24, 200
+MAX_FACETS, MAX_COLORS = 24, 200
 
 WEIGHT = "\0rows"
 """Column of a condensed histogram: how many rows of the table a row stands for."""
@@ -155,8 +155,8 @@ def draw(rows: Sequence[Row], chart: Chart) -> Json:
     Raises:
         FieldError: The color or facet column has too many distinct values.
     """
-    panels = _grouped(rows, chart.facet, MOST_FACETS, "facet") or {None: []}
-    colors = list(_grouped(rows, chart.color, MOST_COLORS, "color"))
+    panels = _grouped(rows, chart.facet, MAX_FACETS, "facet") or {None: []}
+    colors = list(_grouped(rows, chart.color, MAX_COLORS, "color"))
     data: list[Json] = []
     named: set[str] = set()
     for at, members in enumerate(panels.values()):
@@ -178,13 +178,13 @@ def draw(rows: Sequence[Row], chart: Chart) -> Json:
     return {"data": data, "layout": layout}
 
 
-def _grouped(rows: Sequence[Row], column: str, most: int, field: str) -> dict[Any, list[Row]]:
+def _grouped(rows: Sequence[Row], column: str, limit: int, field: str) -> dict[Any, list[Row]]:
     groups: dict[Any, list[Row]] = {}
     for row in rows:
         groups.setdefault(_key(row.get(column)) if column else None, []).append(row)
-    if len(groups) > most:
+    if len(groups) > limit:
         raise FieldError(
-            f'Column "{column}" has {len(groups):,} distinct values; the limit is {most}. Choose '
+            f'Column "{column}" has {len(groups):,} distinct values; the limit is {limit}. Choose '
             "a column with fewer values, or filter the rows.",
             field=field,
         )
@@ -205,7 +205,7 @@ def _traces(rows: Sequence[Row], chart: Chart, colors: list[Any]) -> Iterator[Js
         }  # fmt: skip
         return
     names = chart.y or (chart.x or chart.value,)
-    for group, members in _grouped(rows, chart.color, MOST_COLORS, "color").items():
+    for group, members in _grouped(rows, chart.color, MAX_COLORS, "color").items():
         for at, name in enumerate(names):
             label = _label(group) + (f", {name}" if names[1:] else "") if chart.color else name
             trace = _points(members, chart) if chart.kind == "map" else _trace(members, chart, name)

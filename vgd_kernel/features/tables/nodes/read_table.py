@@ -220,7 +220,7 @@ class ReadTable(TableFileNode):
 
     def to_pandas(self, tables: Sequence[Table], result: str) -> PandasCode:
         """Return the call of pandas that reads the file as it is now."""
-        from vgd_kernel.features.tables.nodes._formats.code import pandas_code  # heavy
+        from vgd_kernel.features.tables.nodes._formats.code_export import pandas_code  # heavy
 
         if not self.path or has_environment(self.path):
             raise TableError("its file name comes from the message or the environment.")

@@ -198,7 +198,7 @@ def test_a_workbook_shows_its_errors_and_zeros() -> None:
 def test_what_the_sample_does_not_show_is_noticed(
     line: bytes, column: str, value: Any, warning: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(delimited, "PIECE_BYTES", 5000 * 36)  # the first piece ends in the line
+    monkeypatch.setattr(delimited, "CHUNK_BYTES", 5000 * 36)  # the first piece ends in the line
     rows = b"1234567,1234.5,2024-01-31,Amsterdam\n" * 5000
     reading = read(b"id,price,day,city\n" + rows + line + b"\n" + rows[: len(rows) // 5])
     assert (len(reading.frame), cells(reading, column)[5000]) == (6001, value)

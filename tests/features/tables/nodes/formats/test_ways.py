@@ -20,7 +20,7 @@ import pytest
 from pandas.testing import assert_frame_equal
 
 from vgd_kernel.features.tables.nodes._formats import delimited
-from vgd_kernel.features.tables.nodes._formats.code import pandas_code
+from vgd_kernel.features.tables.nodes._formats.code_export import pandas_code
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.terms import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write

@@ -53,15 +53,17 @@ def in_order_of(frame: pd.DataFrame, names: Sequence[str]) -> pd.DataFrame:
     Raises:
         ValueError: They are not the same columns.
     """
-    own, wanted = ([" ".join(name.split()) for name in each] for each in (frame.columns, names))
-    if own == wanted:
+    actual, expected = (
+        [" ".join(name.split()) for name in each] for each in (frame.columns, names)
+    )
+    if actual == expected:
         return frame
-    if sorted(own) != sorted(set(wanted)):
+    if sorted(actual) != sorted(set(expected)):
         raise ValueError(
-            f"it has the columns {listed(wanted)}, but the table has {listed(own)}. Match them "
+            f"it has the columns {listed(expected)}, but the table has {listed(actual)}. Match them "
             'with "select columns", or choose another file'
         )
-    return frame.iloc[:, [own.index(name) for name in wanted]]
+    return frame.iloc[:, [actual.index(name) for name in expected]]
 
 
 def _below(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:

@@ -75,7 +75,7 @@ _ADVICE = {
 
 
 @dataclass(slots=True)
-class Typed:
+class TypedColumn:
     """A column after type inference.
 
     Attributes:
@@ -95,7 +95,7 @@ class Typed:
     remark: str = ""
 
 
-def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, Typed]:
+def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, TypedColumn]:
     """Infer all column types; if the other columns agree, they resolve an ambiguous one.
 
     Raises:
@@ -135,7 +135,7 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
     return typed
 
 
-def _misfit_rows(name: str, typed: Typed, cells: Cells) -> BadRows:
+def _misfit_rows(name: str, typed: TypedColumn, cells: Cells) -> BadRows:
     def cell(column: Column, at: int) -> Any:
         arrays = (array for array in (column.texts, column.values) if array is not None)
         present = (value for array in arrays if (value := array[at].as_py()) is not None)
@@ -147,7 +147,7 @@ def _misfit_rows(name: str, typed: Typed, cells: Cells) -> BadRows:
 
 
 def _report_misfits(
-    typed: dict[str, Typed], cells: Cells, options: Options, reading: Reading
+    typed: dict[str, TypedColumn], cells: Cells, options: Options, reading: Reading
 ) -> None:
     """Warn in one line of all cells that do not fit the type of their column."""
     rows = cells.rows
@@ -172,7 +172,7 @@ def _report_misfits(
 
 
 def _report_first(
-    name: str, typed: Typed, outcome: str, cells: Cells, options: Options, reading: Reading
+    name: str, typed: TypedColumn, outcome: str, cells: Cells, options: Options, reading: Reading
 ) -> None:
     (at, text), kind = typed.misfits[0], typed.expected or typed.rule.kind
     expected = "true or false" if kind == "boolean" else f"a {kind}"
@@ -180,14 +180,14 @@ def _report_first(
     reading.misfit(options, seen, outcome, partial(_misfit_rows, name, typed, cells))
 
 
-def _misfits_text(name: str, typed: Typed, rows: Sequence[int]) -> str:
+def _misfits_text(name: str, typed: TypedColumn, rows: Sequence[int]) -> str:
     """Return ``"n/a" in number column "price" (rows 3, 8 and 12 more)``."""
     texts = listed(list(dict.fromkeys(text for _, text in typed.misfits)))
     places = row_numbers([rows[at] for at, _ in typed.misfits], typed.misfit_count)
     return f"{texts} in {typed.rule.kind} column {quoted(name)} ({places})"
 
 
-def _report(name: str, typed: Typed, reading: Reading) -> None:
+def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
     reading.rules[name] = typed.rule
     if typed.remark:
         reading.warnings.append(f"Column {quoted(name)} was read as text: {typed.remark}.")
@@ -208,12 +208,12 @@ def _report(name: str, typed: Typed, reading: Reading) -> None:
             )
 
 
-def type_column(column: Column, options: Options) -> Typed:
+def type_column(column: Column, options: Options) -> TypedColumn:
     """Convert a column to its configured or inferred type."""
     forced = options.types.get(column.name, "")
     own_kind = _kind_of(column.values)
     if column.texts is None and column.values is None:
-        return Typed(column.objects, Rule("native"))
+        return TypedColumn(column.objects, Rule("native"))
     if forced == "date" and (serials := _serial_days(column)) is not None:
         days = pd.to_timedelta(serials.values.cast(pa.float64()).to_numpy(), unit="D").round("s")
         values = pa.array((_EXCEL_DAY_0 + days).as_unit("us"))
@@ -223,7 +223,7 @@ def type_column(column: Column, options: Options) -> Typed:
         typed.rule.has_own_values, typed.rule.is_mixed = True, forced != "text"
         return typed
     if column.texts is None or (own_kind and column.texts.null_count == len(column.texts)):
-        return Typed(column.values, Rule("native"))
+        return TypedColumn(column.values, Rule("native"))
     sample = _sample(column.texts)
     kind = forced or own_kind or _likely_kind(sample)
     if kind == "duration" and not (forced or own_kind or count(matches(column.texts, DURATION))):
@@ -231,7 +231,7 @@ def type_column(column: Column, options: Options) -> Typed:
     if kind == "text":
         return _as_text(column)
     if kind == "number" and not own_kind and (whole := whole_numbers(column.texts)) is not None:
-        return Typed(whole, Rule("number"))
+        return TypedColumn(whole, Rule("number"))
     try:
         return _converted(column, kind, options, sample)
     except (NotNumbersError, MixedDatesError) as reason:
@@ -245,7 +245,7 @@ def _as_floats(numbers: Any, *, may_round: bool) -> Any:
         raise NotNumbersError("it has fractions, and integers with too many digits") from None
 
 
-def _serial_days(column: Column) -> Typed | None:
+def _serial_days(column: Column) -> TypedColumn | None:
     """Return a column as numbers if they can be Excel serial dates from 1927 to 2118."""
     typed = type_column(column, Options())
     if typed.rule.kind == "text" or _kind_of(typed.values) != "number":
@@ -254,7 +254,7 @@ def _serial_days(column: Column) -> Typed | None:
     return typed if ends["min"] and 10_000 <= ends["min"] <= ends["max"] < 80_000 else None
 
 
-def _converted(column: Column, kind: str, options: Options, sample: list[str]) -> Typed:
+def _converted(column: Column, kind: str, options: Options, sample: list[str]) -> TypedColumn:
     is_forced = bool(options.types.get(column.name))
     texts = pc.utf8_trim_whitespace(column.texts)
     is_trimmed = not texts.equals(column.texts)
@@ -286,8 +286,8 @@ def _converted(column: Column, kind: str, options: Options, sample: list[str]) -
     left_out = texts.filter(is_left_out)
     rule.blanks = pc.unique(left_out).to_pylist()
     is_misfit = pc.invert(_is_among(left_out, NOTHING | {""}))
-    is_stranger = pc.and_not(is_misfit, _is_among(left_out, EXCUSES))
-    strangers = left_out.filter(is_stranger)
+    is_invalid = pc.and_not(is_misfit, _is_among(left_out, EXCUSES))
+    invalid = left_out.filter(is_invalid)
     fitting = len(values) - values.null_count
     rule.has_own_values = column.values is not None
     rule.is_mixed = rule.has_own_values and fitting > 0
@@ -299,19 +299,19 @@ def _converted(column: Column, kind: str, options: Options, sample: list[str]) -
             own, values = (_as_floats(each, may_round=is_forced) for each in (own, values))
         values = pc.coalesce(own, values) if fitting else own
         fitting = len(values) - values.null_count
-    with_digits = count(matches(strangers, r"\d"))
+    with_digits = count(matches(invalid, r"\d"))
     are_codes = kind == "number" and with_digits > max(1, fitting / 20)  # 12, 14, 14a, 16b
-    if not is_forced and (len(strangers) >= max(fitting, 1) or are_codes or not fitting):
+    if not is_forced and (len(invalid) >= max(fitting, 1) or are_codes or not fitting):
         text = _as_text(column)
-        if fitting >= len(strangers) > 0:
+        if fitting >= len(invalid) > 0:
             text.remark = (
-                f"it contains values such as {quoted(strangers[0])}. Set the column type to "
+                f"it contains values such as {quoted(invalid[0])}. Set the column type to "
                 "override this"
             )
         return text
-    typed = Typed(values, rule)
-    if len(strangers) and not is_forced:
-        typed, is_misfit = replace(_as_text(column), expected=kind), is_stranger
+    typed = TypedColumn(values, rule)
+    if len(invalid) and not is_forced:
+        typed, is_misfit = replace(_as_text(column), expected=kind), is_invalid
         typed.rule.decimal = rule.decimal  # appended rows must use it too
         if kind == "number" and "." in rule.thousands:
             typed.rule.caveat = (
@@ -364,9 +364,9 @@ def _likely_kind(sample: list[str]) -> str:
 def _booleans(texts: Any, *, is_forced: bool) -> tuple[Any, Rule]:
     meanings = dict.fromkeys(TRUE + _YES * is_forced, True)
     meanings |= dict.fromkeys(FALSE + _NO * is_forced, False)
-    small = pc.utf8_lower(texts)
-    places = pc.index_in(small, value_set=pa.array(list(meanings), TEXT))
-    used = set(pc.unique(small).to_pylist())
+    lower = pc.utf8_lower(texts)
+    places = pc.index_in(lower, value_set=pa.array(list(meanings), TEXT))
+    used = set(pc.unique(lower).to_pylist())
     words = {word: meaning for word, meaning in meanings.items() if word in used}
     return pa.array(list(meanings.values())).take(places), Rule("boolean", words=words)
 
@@ -382,11 +382,11 @@ def _all_texts(column: Column) -> Any:
     return pa.chunked_array([own]) if column.texts is None else pc.coalesce(column.texts, own)
 
 
-def _as_text(column: Column) -> Typed:
+def _as_text(column: Column) -> TypedColumn:
     rule = Rule(has_own_values=column.values is not None)
     if column.objects is not None and column.values is None:
         exact = [None if cell is None else text_of(cell) for cell in column.objects]
-        return Typed(pa.array(exact, TEXT), rule)
+        return TypedColumn(pa.array(exact, TEXT), rule)
     texts = _all_texts(column)
     if any(not pc.utf8_trim_whitespace(chunk).equals(chunk) for chunk in texts.chunks):
         texts = pc.utf8_trim_whitespace(texts)
@@ -395,7 +395,7 @@ def _as_text(column: Column) -> Typed:
     if holds(texts, b"'") and count(matches(texts, UNGUARD[0])):
         texts = pc.replace_substring_regex(texts, *UNGUARD)
         rule.steps.append(UNGUARD)
-    return Typed(texts, rule)
+    return TypedColumn(texts, rule)
 
 
 def holds(texts: Any, sought: bytes) -> bool:

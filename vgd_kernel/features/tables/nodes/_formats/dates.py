@@ -14,7 +14,7 @@ from vgd_kernel.features.tables.nodes._formats.terms import DateOrder, Rule
 from vgd_kernel.features.tables.nodes._formats.zones import MIXED_ZONES
 from vgd_kernel.features.tables.nodes._helpers.times import zone_of
 
-MOST_FORMATS = 8
+MAX_FORMATS = 8
 """Most date formats in one column."""
 
 _MONTH_NAMES = (
@@ -153,7 +153,7 @@ def _parse(
     formats: list[str] = []
     parts = []
     rest = cells[~cells.isin(("now", "today"))]  # pandas takes them for dates in any format
-    while len(formats) < MOST_FORMATS:
+    while len(formats) < MAX_FORMATS:
         candidates = (_format_of(cell, order, is_forced=is_forced) for cell in rest.iloc[:1000])
         format = next((each for each in candidates if each and each not in formats), "")
         if not format:

@@ -55,16 +55,16 @@ SAMPLE_BYTES = 128 * 1024
 TAIL_BYTES = 32 * 1024
 """Bytes read from the end to detect the footer."""
 
-PIECE_BYTES = 4 * 2**20
+CHUNK_BYTES = 4 * 2**20
 """Bytes passed to Arrow at a time; it needs several times as much memory."""
 
-MOST_COLUMNS = 16_384
+MAX_COLUMNS = 16_384
 """As in Excel."""
 
 _DIGITS = pa.large_binary()
 """Numeric columns are read as binary, which skips UTF-8 validation."""
 
-_MOST_THREADS = 8
+_MAX_THREADS = 8
 _CONTROLS = re.compile(r"[\0\x02-\x08\x0e-\x19\x1c-\x1d]")
 _ISO = re.compile(r"%Y-%m-%d([T ]%H:%M(:%S)?)?")
 
@@ -132,9 +132,9 @@ def _refuse_binary(text: str) -> None:
 def _header(
     rows: list[list[str]], dialect: Dialect, encoding: str, options: Options, reading: Reading
 ) -> Header:
-    if max(map(len, rows[:END_ROWS]), default=0) > MOST_COLUMNS:
+    if max(map(len, rows[:END_ROWS]), default=0) > MAX_COLUMNS:
         raise TableError(
-            f"a row has more than {MOST_COLUMNS:,} cells. Check that the file is a table."
+            f"a row has more than {MAX_COLUMNS:,} cells. Check that the file is a table."
         )
     header = find_header(rows, options, reading)
     is_set = options.separator or options.header_row is not None
@@ -193,10 +193,14 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     last = [(first_rows(line.decode(errors="replace"), dialect, 1)[0] or [[]])[0] for line in tail]
     footer, is_in_doubt = find_footer(last, body, options, reading)
     end = size - sum(map(len, tail[len(tail) - footer :]))
-    most = (options.most_rows or size) * len(head) // len(head.splitlines())
-    if end - start > most:
-        rest = file.read_at(min(SAMPLE_BYTES, end - start - most), start + most)
-        end, is_in_doubt, reading.is_cut = start + most + len(rest.splitlines(True)[0]), False, True
+    limit = (options.most_rows or size) * len(head) // len(head.splitlines())
+    if end - start > limit:
+        rest = file.read_at(min(SAMPLE_BYTES, end - start - limit), start + limit)
+        end, is_in_doubt, reading.is_cut = (
+            start + limit + len(rest.splitlines(True)[0]),
+            False,
+            True,
+        )
     names = column_names(header, reading)
     arrays = _parse(file, (start, end), dialect, names, body, options, reading)
     columns = [
@@ -234,7 +238,7 @@ def _parse(
             rules[name], types[name] = typed.rule, typed.values.type
     decimal = next((rule.decimal for rule in rules.values() if rule.decimal), ".")
     has_lines = any("\n" in cell or "\r" in cell for row in body for cell in row)
-    spans = [span] if has_lines else list(_pieces(file, *span))
+    spans = [span] if has_lines else list(_chunk_ranges(file, *span))
     parsing = csv.ParseOptions(
         delimiter=dialect.separator,
         quote_char=dialect.quote or False,
@@ -252,10 +256,10 @@ def _parse(
     return columns
 
 
-def _pieces(file: Any, start: int, end: int) -> Iterator[tuple[int, int]]:
+def _chunk_ranges(file: Any, start: int, end: int) -> Iterator[tuple[int, int]]:
     """Yield byte ranges of complete lines."""
     while start < end:
-        cut = start + PIECE_BYTES
+        cut = start + CHUNK_BYTES
         rest = file.read_at(min(TAIL_BYTES, end - cut), cut).find(b"\n") if cut < end else -1
         cut = cut + rest + 1 if rest >= 0 else end
         yield start, cut
@@ -290,7 +294,7 @@ def _columns(
             raise pa.ArrowInvalid("conversion error to a plain number")
         return columns
 
-    with ThreadPoolExecutor(min(pa.cpu_count(), _MOST_THREADS)) as threads:
+    with ThreadPoolExecutor(min(pa.cpu_count(), _MAX_THREADS)) as threads:
         pieces = list(threads.map(read, spans))  # an error cancels those that wait
     return [
         pa.chunked_array([chunk for piece in pieces for chunk in piece[at].chunks], kind)

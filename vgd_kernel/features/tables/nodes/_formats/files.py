@@ -14,7 +14,7 @@ import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of, text_of
 from vgd_kernel.features.tables.nodes._formats.columns import (
-    Typed,
+    TypedColumn,
     to_series,
     type_column,
     type_columns,
@@ -182,7 +182,7 @@ def _read_parquet(source: Source) -> Any:
 
 
 def _adds_up(
-    cells: Cells, typed: dict[str, Typed], label: str, options: Options
+    cells: Cells, typed: dict[str, TypedColumn], label: str, options: Options
 ) -> dict[str, bool]:
     """Return, per column, whether the withheld row equals the column's sum or mean."""
     assert cells.total is not None, "only then there is a question"
@@ -211,7 +211,7 @@ def _number(cell: Any, options: Options) -> Any:
     return None if isinstance(values, list) else values[0].as_py()
 
 
-def _warn_of_subtotals(cells: Cells, typed: dict[str, Typed], reading: Reading) -> None:
+def _warn_of_subtotals(cells: Cells, typed: dict[str, TypedColumn], reading: Reading) -> None:
     texts = [each.values for each in typed.values() if each.rule.kind == "text"]
     if len(texts) == len(typed) or len(cells.rows) > _SEARCHED_ROWS:
         return

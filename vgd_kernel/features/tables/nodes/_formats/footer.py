@@ -45,7 +45,7 @@ def find_footer(
     while end and verdict != "maybe total":
         if filled(row := last[end - 1]):
             if options.footer_rows is None:
-                verdict = _judge(last[:end], body)
+                verdict = _classify(last[:end], body)
             else:
                 verdict = "note" if len(footer) < options.footer_rows else "data"
             if verdict == "maybe data":
@@ -68,7 +68,7 @@ def find_footer(
     return len(last) - end, verdict == "maybe total"
 
 
-def _judge(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
+def _classify(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
     """Classify the last row."""
     row, places, width = rows[-1], filled(rows[-1]), max(map(len, body))
     if width < 2 or not any(map(filled, rows[:-1])):

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of, text_of, unique_names
-from vgd_kernel.features.tables.nodes._formats.delimited import MOST_COLUMNS
+from vgd_kernel.features.tables.nodes._formats.delimited import MAX_COLUMNS
 from vgd_kernel.features.tables.nodes._formats.encodings import (
     decoded,
     encoding_of,
@@ -151,8 +151,8 @@ def _rows_of(value: dict[str, Any], reading: Reading) -> list[Any]:
 def _of_objects(rows: list[dict[str, Any]], numbers: Sequence[int]) -> Cells:
     flat = [flat_row(row) if dict in map(type, row.values()) else row for row in rows]
     keys = list(dict.fromkeys(key for row in flat for key in row))
-    if not 0 < len(keys) <= MOST_COLUMNS:
-        raise TableError(f"its rows have {len(keys):,} keys; expected 1 to {MOST_COLUMNS:,}.")
+    if not 0 < len(keys) <= MAX_COLUMNS:
+        raise TableError(f"its rows have {len(keys):,} keys; expected 1 to {MAX_COLUMNS:,}.")
     columns = [
         column_of(name, [row.get(key) for row in flat], is_exact=True)
         for key, name in zip(keys, unique_names(keys), strict=True)

@@ -61,7 +61,7 @@ def pandas_code(location: str, options: Options, result: str) -> PandasCode:
         lines, frame, [*imports, *definitions(lines, notation, strings, script_reading)]
     )
     if is_local:
-        _try_out(code, result, frame)
+        _verify(code, result, frame)
     return code
 
 
@@ -85,7 +85,7 @@ def _loop(
     return [*lines, f"{result} = stacked(parts)"]
 
 
-def _try_out(code: PandasCode, result: str, frame: pd.DataFrame) -> None:
+def _verify(code: PandasCode, result: str, frame: pd.DataFrame) -> None:
     """Raise unless the code gives the node's table for the present files."""
     names: dict[str, Any] = {"pd": pd}
     try:
@@ -156,8 +156,8 @@ def _arrow_lines(
             f"    {name} = from_arrow({format}.read_table(file)){reset}"
         ]
     kinds = literal("".join(dtype.kind for dtype in reading.frame.dtypes))
-    found = f'"".join(dtype.kind for dtype in {name}.dtypes)'
-    return [*lines, f'require({found} == {kinds}, "The column types have changed")']
+    actual = f'"".join(dtype.kind for dtype in {name}.dtypes)'
+    return [*lines, f'require({actual} == {kinds}, "The column types have changed")']
 
 
 def _grid_lines(
@@ -243,8 +243,8 @@ def _conversion(code: str, name: str, reading: Reading, options: Options) -> str
     elif rule.kind == "boolean":
         words = {"true": True, "false": False, **rule.words}
         arguments = {"words": words}
-    given = "".join(f", {key}={literal(value)}" for key, value in arguments.items() if value)
-    return f"as_{rule.kind}s({code}{given})"
+    keywords = "".join(f", {key}={literal(value)}" for key, value in arguments.items() if value)
+    return f"as_{rule.kind}s({code}{keywords})"
 
 
 def _call(start: str, path: str, arguments: dict[str, Any]) -> str:
