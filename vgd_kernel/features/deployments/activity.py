@@ -97,7 +97,6 @@ class ActivityReader:
     """The side of a server on the worker's machine."""
 
     def __init__(self, pid: int, descriptor: int | None) -> None:
-        """Open the record of a process, if that is possible."""
         self._descriptor: int | None = None
         if descriptor is not None:
             path = Path(f"/proc/{pid:d}/fd/{descriptor:d}")

@@ -31,7 +31,6 @@ class Bundling:
     """Joins the store with the server's cache. The methods raise `PackageError`."""
 
     def __init__(self, store: Store, cache: Cache) -> None:
-        """Take both."""
         self._store, self._cache = store, cache
 
     def _file(self, digest: str) -> Path:

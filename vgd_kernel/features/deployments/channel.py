@@ -90,7 +90,6 @@ class BatchingChannel(Channel):
     """For a metered link: log records and state that nothing waits for go with the next frame."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Wrap an open connection."""
         super().__init__(reader, writer)
         self._batch = bytearray()
 
@@ -99,7 +98,6 @@ class BatchingChannel(Channel):
         self._batch += framed(data)
 
     def write(self, data: dict[str, Any]) -> None:
-        """See `Channel`."""
         super().write(data)
         push = data.get("push")
         can_wait = push == "records" or (push == "state" and not data["state"]["confirm"])

@@ -37,7 +37,6 @@ class Lease:
     """Pure but for its clock, which goes on while the machine sleeps, where the system has one."""
 
     def __init__(self) -> None:
-        """Begin free."""
         self.duration_s = LEASE_S
         self._until = math.inf
         self._given_up = False

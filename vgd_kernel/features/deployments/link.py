@@ -89,7 +89,6 @@ class Link:
         context: ssl.SSLContext | None = None,
         peer: Peer | None = None,
     ) -> None:
-        """Wrap an open channel; see `connect`."""
         self.card = card
         self.hosted = hosted
         self.modules: frozenset[str] = frozenset()

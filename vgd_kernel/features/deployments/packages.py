@@ -48,7 +48,6 @@ class Stock:
     """A worker's side: what it has, and what is being installed."""
 
     def __init__(self, guests: Callable[[], GuestTypes] = lambda: installed().guests) -> None:
-        """Take what finds the worker's community nodes."""
         self._guests = guests
         self._installing: dict[tuple[str, str], asyncio.Future[None]] = {}
 

@@ -50,7 +50,6 @@ class Probe:
     """The taps of one run."""
 
     def __init__(self, run: Run) -> None:
-        """Tap nothing yet."""
         self.run = run
         self._taps: dict[tuple[int, str], Callable[[], None]] = {}
         self._stamps: dict[str, float] = {}

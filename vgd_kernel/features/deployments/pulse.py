@@ -45,7 +45,6 @@ class Pulse:
     """Sends the beats to whoever connects, and has a certificate where there is a context."""
 
     def __init__(self, host: str, context: ssl.SSLContext | None = None, port: int = 0) -> None:
-        """Listen on an address; port 0 is any."""
         isolate_tls_errors()
         self._context = context
         self._greeted: dict[ssl.SSLSocket, int] = {}

@@ -23,7 +23,6 @@ class DeploymentSandboxes:
     """
 
     def __init__(self, store: Store, access: Access) -> None:
-        """Take the store and the server's rules."""
         self._store, self.access = store, access
 
     def choice(self, name: str) -> SandboxChoice:

@@ -50,7 +50,6 @@ class Trust:
         *,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """Begin with what is there."""
         self.identity = identity
         self.authority = authority
         self.door = ""

@@ -27,7 +27,6 @@ class OwnVitals:
     """What a worker tells of itself."""
 
     def __init__(self) -> None:
-        """Begin to measure."""
         self._process = psutil.Process()
         self._at, self._busy_s = time.monotonic(), time.process_time()
 

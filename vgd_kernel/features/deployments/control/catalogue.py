@@ -77,7 +77,6 @@ class Catalogue:
     """
 
     def __init__(self, store: Store) -> None:
-        """Know nothing yet; see `load`."""
         self._store = store
         self._known: dict[str, Known] = {}
         self.splits: dict[str, Split] = {}

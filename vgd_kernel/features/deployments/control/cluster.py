@@ -91,7 +91,6 @@ class DaskCluster:
         mesh: MeshSettings | None = None,
         cluster_id: str = "",
     ) -> None:
-        """Prepare; `run` does the work."""
         self.scheduler = settings.scheduler
         self.mesh: Mesh | None = None
         self.uplinks: Uplinks | None = None
@@ -105,20 +104,17 @@ class DaskCluster:
 
     @property
     def dashboard(self) -> str:
-        """See `Cluster`."""
         if self._embedded is not None:
             return PAGE if has_bokeh() else ""
         return self._directory.dashboard if self._directory else ""
 
     @property
     def problem(self) -> str:
-        """See `Cluster`."""
         own = "" if self._trust is None else self._trust.identity.problem
         others = (part.problem for part in (self._directory, self._embedded) if part is not None)
         return next(filter(None, (self._failure, own, *others)), "")
 
     async def run(self, on_cards: OnCards) -> None:
-        """See `Cluster`."""
         try:
             if self._trust is not None:
                 self._trust.require()
@@ -192,7 +188,6 @@ class DaskCluster:
             yield port
 
     async def open_dashboard(self) -> str:
-        """See `Cluster`."""
         if self._embedded is None:
             raise PlatformError(
                 f"The Dask scheduler at {self.scheduler} is external. Open its dashboard at "
@@ -201,30 +196,24 @@ class DaskCluster:
         return await self._embedded.open_dashboard()
 
     def lost(self, card: WorkerCard) -> None:
-        """See `Cluster`."""
         if self._embedded is not None:
             self._embedded.lost(card)
 
     async def exit_code(self, card: WorkerCard) -> int | None:
-        """See `Cluster`."""
         return None if self._embedded is None else await self._embedded.exit_code(card)
 
     def refused(self, card: WorkerCard, reason: str) -> None:
-        """See `Cluster`."""
         if self._directory is not None:
             self._directory.report_refusal(card, reason)
 
     def grow(self) -> None:
-        """See `Cluster`."""
         if self._embedded is not None:
             self._embedded.grow()
 
     def end(self, card: WorkerCard) -> None:
-        """See `Cluster`."""
         if self._embedded is not None:
             self._embedded.end(card)
 
     async def close(self) -> None:
-        """See `Cluster`."""
         if self._embedded is not None:
             await self._embedded.close()

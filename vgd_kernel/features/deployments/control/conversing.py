@@ -42,7 +42,6 @@ class Conversations:
     """Finds the copy that a message, a question or a frame is for."""
 
     def __init__(self, catalogue: Catalogue, controller: Controller) -> None:
-        """Talk over the links of a controller."""
         self._catalogue = catalogue
         self._controller = controller
         self._mergers: defaultdict[str, Merger] = defaultdict(Merger)

@@ -28,7 +28,6 @@ class Dashboard:
     """The pages of one scheduler."""
 
     def __init__(self, scheduler: Any) -> None:
-        """Take a `distributed.Scheduler` that was started without its dashboard."""
         self._scheduler = scheduler
         self._lock = asyncio.Lock()
         self._open = False

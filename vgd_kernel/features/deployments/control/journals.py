@@ -36,7 +36,6 @@ class Journal:
         on_change: Callable[[], None],
         name: str = "",
     ) -> None:
-        """Go on from what the store kept of the deployment with this name."""
         self._name = name
         self.cursor = cursor
         self._records: deque[Record] = deque(records, maxlen=size)

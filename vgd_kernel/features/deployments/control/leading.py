@@ -52,7 +52,6 @@ class Leading:
     """
 
     def __init__(self) -> None:
-        """Begin as a single server."""
         self.cluster_id = ""
         self.join_addresses: Callable[[], list[str]] = list
         self._lead: Lead | None = None

@@ -26,7 +26,6 @@ class Merger:
     """Joins the frames of the copies of one deployment."""
 
     def __init__(self) -> None:
-        """Know no copy yet."""
         self._copies: list[str] = []
         self._nodes: dict[str, dict[str, Json]] = {}
         self._metrics: dict[str, dict[str, Json]] = {}

@@ -33,14 +33,12 @@ class MeshDirectory:
     """
 
     def __init__(self, mesh: Mesh, *, every_s: float = 0.5) -> None:
-        """Ask through a member of the role server; repeat the cards every so many seconds."""
         self._mesh = mesh
         self._every_s = every_s
         self._cards: dict[tuple[str, str], WorkerCard | None] = {}  # by id and life
         self._changed = asyncio.Event()
 
     async def run(self, on_cards: OnCards) -> None:
-        """See `Directory`."""
         unsubscribe, tasks = self._mesh.subscribe(self._changed.set), TaskSet("mesh directory")
         try:
             while True:

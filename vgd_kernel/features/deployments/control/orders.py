@@ -87,7 +87,6 @@ class Orders:
         contexts: ContextSettings,
         tasks: TaskSet,
     ) -> None:
-        """Work with the parts of a controller."""
         self._controller = controller
         self._store = store
         self._journals = journals

@@ -28,7 +28,6 @@ class Pinning:
     """The terms under which workers run copies."""
 
     def __init__(self) -> None:
-        """Know of no machine and no order."""
         self._machines: dict[str, WorkerCard] = {}
         self._terms: dict[str, _Terms] = {}
 

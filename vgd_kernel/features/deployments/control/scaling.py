@@ -91,7 +91,6 @@ class Scaler:
     """Decides, from readings that come about every second."""
 
     def __init__(self, least: int, most: int) -> None:
-        """Keep between so many workers."""
         self._least = least
         self._most = most
         self._pressed_since: dict[str, float] = {}

@@ -85,7 +85,6 @@ class Suspects:
     """The evidence against all replicas."""
 
     def __init__(self) -> None:
-        """Suspect nobody."""
         self._records: defaultdict[str, _Record] = defaultdict(_Record)
         self._numbers = itertools.count(1)
         self._changes = 0  # unexplained losses, and groups that came back

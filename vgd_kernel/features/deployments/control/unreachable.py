@@ -25,7 +25,6 @@ class Unreachable:
     """Tells such workers from those that were lost. Pure."""
 
     def __init__(self) -> None:
-        """Know of no worker."""
         self._listings: dict[str, _Listing] = {}  # by token
         self._reached: dict[str, str] = {}  # the last token of each name
         self._reported: set[str] = set()

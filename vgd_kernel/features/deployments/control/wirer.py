@@ -33,7 +33,6 @@ class Wirer:
         links: Mapping[str, Link],
         backlogs: BacklogBook,
     ) -> None:
-        """Tell nobody yet."""
         self._catalogue = catalogue
         self._machine = machine
         self._links = links

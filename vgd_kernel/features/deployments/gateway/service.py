@@ -100,7 +100,6 @@ class Gateway:
         controller: Controller,
         revision: Callable[[str, int], Awaitable[Revision]],
     ) -> None:
-        """Check routes for conflicts, but listen nowhere; see `start`."""
         self.on_change: Callable[[str], None] = lambda name: None
         self._catalogue = catalogue
         self._controller = controller

@@ -55,7 +55,6 @@ class Table:
     """
 
     def __init__(self, rows: Iterable[Row] = (), order: Sequence[str] = ()) -> None:
-        """Sort rows by the keys of earlier claims; new claims come last."""
         rank = {key: number for number, key in enumerate(order)}
         self.rows = sorted(rows, key=lambda row: rank.get(row.key, len(rank)))
         self._owners: dict[str, Row | None] = {}

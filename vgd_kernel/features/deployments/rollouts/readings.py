@@ -61,7 +61,6 @@ class Readings:
     """
 
     def __init__(self, controller: Controller) -> None:
-        """Ask over the links of a controller."""
         self.failures: dict[str, str] = {}
         self._controller = controller
         self._marks: dict[str, tuple[int, Counts]] = {}  # epoch and counts, by copy

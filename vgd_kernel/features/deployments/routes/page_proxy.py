@@ -89,7 +89,6 @@ class Tickets:
     """The tickets of one server; they end with it."""
 
     def __init__(self) -> None:
-        """Begin without any."""
         self._names: dict[Hashable, str] = {}
         self._tickets: dict[str, Ticket] = {}
 

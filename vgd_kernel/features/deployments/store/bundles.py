@@ -12,7 +12,6 @@ class BundleTable:
     """Files by their hashes. A file's first chunk is written last, and marks it as complete."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def _owners(self, digest: str) -> list[str]:

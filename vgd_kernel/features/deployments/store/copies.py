@@ -28,7 +28,6 @@ class CopyTable:
     """Reads and writes copies; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def all(self) -> list[PlacedCopy]:

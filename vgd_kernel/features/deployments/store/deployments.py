@@ -96,7 +96,6 @@ class DeploymentTable:
     """
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
         self.secrets = SecretStore(database.path.parent / "secrets", installed())
 

@@ -45,7 +45,6 @@ class JournalTable:
     """Reads and writes journals; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def load(self, deployment: str) -> tuple[list[Record], Cursor]:

@@ -22,7 +22,6 @@ class OutcomeTable:
     """Reads and writes outcomes; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def all(self) -> list[OutcomeRow]:

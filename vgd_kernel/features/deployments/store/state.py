@@ -34,7 +34,6 @@ class StateTable:
     """Reads and writes the state of copies; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def begin(self, copy: str, epoch: int) -> dict[StateKey, bytes]:

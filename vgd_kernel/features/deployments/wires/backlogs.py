@@ -46,7 +46,6 @@ class Backlog:
     """
 
     def __init__(self, lane: Lane, make_open: Callable[[int, str, str, int, int], Open]) -> None:
-        """Take a lane; it keeps sending to the receiver that it has."""
         label = lane.log.label
         self.lane = lane
         self.channel = lane.channel or label.channel
@@ -103,7 +102,6 @@ class Backlogs:
         make_open: Callable[[int, str, str, int, int], Open],
         find_link: Callable[[Peer], Link],
     ) -> None:
-        """Use a folder, which is created with the first log."""
         self.adopted: dict[str, Backlog] = {}
         self._folder = folder
         self._bounds = bounds

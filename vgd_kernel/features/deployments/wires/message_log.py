@@ -67,7 +67,6 @@ class MessageLog:
     """
 
     def __init__(self, log: DurableLog, label: Label, bounds: Bounds, threads: Executor) -> None:
-        """Take an open log; see `new` and `open`."""
         self.name = log.folder.name
         self.label = label
         self._log = log

@@ -125,7 +125,6 @@ class Outlet:
     """
 
     def __init__(self, bounds: Bounds, policy: QueuePolicy, log: Synced = _EMPTY) -> None:
-        """Begin without a connection, with the messages of a log."""
         self.last = self.safe = log.stored
         self.settled = log.released
         self.policy = policy

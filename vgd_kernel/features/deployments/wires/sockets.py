@@ -71,7 +71,6 @@ class LoopSocket:
     """A ZeroMQ socket whose messages go to a function."""
 
     def __init__(self, socket: zmq.Socket[bytes], hear: Callable[[list[bytes]], None]) -> None:
-        """Listen on the running loop."""
         self._loop = asyncio.get_running_loop()
         self._socket = socket
         self._hear = hear

@@ -41,7 +41,6 @@ class Autonomy:
     """
 
     def __init__(self, host: FlowHost, membership: Membership, identity: Identity | None) -> None:
-        """Look after a flow host."""
         self.endpoint: Endpoint | None = None
         self.is_revoked = False
         self.table_problems: Callable[[], list[str]] = list

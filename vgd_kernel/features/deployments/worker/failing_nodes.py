@@ -51,7 +51,6 @@ class FailingNodes:
     """Those of one run. Errors that a catch node handles do not count."""
 
     def __init__(self, run: Run) -> None:
-        """Listen to the errors of a run."""
         self._run = run
         self._errors: Counter[str] = Counter()
         self._texts: dict[str, str] = {}

@@ -45,7 +45,6 @@ class Home:
     """
 
     def __init__(self, folder: Path, key: bytes, lock: IO[bytes]) -> None:
-        """Take a folder whose lock is held; see `open`."""
         self.folder = folder
         self._key = key
         self._lock = lock

@@ -57,7 +57,6 @@ class HostedFlow:
         snapshot: Mapping[str, Any] | None = None,
         saved: SavedFlow | None = None,
     ) -> None:
-        """Begin to collect; see `launch`."""
         self.order = order
         self.wires = HostedWires(exchange, order.name, order.epoch) if exchange else None
         self.since_epoch = order.epoch

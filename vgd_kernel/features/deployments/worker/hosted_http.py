@@ -61,7 +61,6 @@ class WorkerHttp:
     """
 
     def __init__(self, server: FlowHttpServer) -> None:
-        """Take the settings of the process's HTTP server, which is not used otherwise."""
         self.settings = server.settings
         self.routes = routes_of(server.settings)
         self.notice: GatewayNotice | None = None
@@ -213,7 +212,6 @@ class ReplicaHttp(FlowHttpServer):
     """The HTTP server of one replica. It also has a loopback port, for the server's page proxy."""
 
     def __init__(self, worker: WorkerHttp) -> None:
-        """Serve nothing yet."""
         private = {"http_host": LOOPBACK, "http_port": 0, "https_cert": None, "https_key": None}
         super().__init__(worker.settings.model_copy(update=private))
         self._worker = worker

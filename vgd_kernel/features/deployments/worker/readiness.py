@@ -19,7 +19,6 @@ class Readiness:
     """Answers the readiness probe of a worker."""
 
     def __init__(self, host: FlowHost) -> None:
-        """Start as not ready."""
         self._host = host
         self._has_started = False
 

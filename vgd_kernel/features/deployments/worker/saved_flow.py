@@ -38,7 +38,6 @@ class SavedFlow:
     """
 
     def __init__(self, path: Path, key: bytes) -> None:
-        """Take the file of the order; that of the state lies beside it."""
         self.is_saving = False
         self.warn: Callable[[str], None] = lambda text: None
         self.damage = ""

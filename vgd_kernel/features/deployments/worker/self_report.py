@@ -30,7 +30,6 @@ class SelfReport:
     """The file in one home."""
 
     def __init__(self, folder: Path) -> None:
-        """Write nothing yet."""
         self._path = folder / FILE
         self._facts: Mapping[str, Any] = {}
         self._written_s = 0.0

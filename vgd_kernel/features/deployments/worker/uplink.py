@@ -65,7 +65,6 @@ class Uplink:
     """
 
     def __init__(self, options: WorkerOptions, endpoint: Endpoint, exchange: Exchange) -> None:
-        """Prepare; the thread starts when it is first needed."""
         assert options.identity is not None
         self.pace = options.fixed_pace
         self.server = self.problem = self._door = ""
