@@ -28,7 +28,7 @@ _SHARED_MEMORY = Path("/dev/shm")  # noqa: S108 - the file is created exclusivel
 
 
 class Activity:
-    """The worker's side. Create it on the thread of the event loop.
+    """Writes the activity record in the worker. Create it on the event loop's thread.
 
     Attributes:
         descriptor: The file descriptor of the record; None where there is no record.
@@ -94,7 +94,7 @@ class Activity:
 
 
 class ActivityReader:
-    """The side of a server on the worker's machine."""
+    """Reads the activity record from a server on the worker's machine."""
 
     def __init__(self, pid: int, descriptor: int | None) -> None:
         self._descriptor: int | None = None
@@ -112,7 +112,6 @@ class ActivityReader:
         return None
 
     def close(self) -> None:
-        """Release the record."""
         if self._descriptor is not None:
             os.close(self._descriptor)
             self._descriptor = None

@@ -1,7 +1,7 @@
-"""How a worker of the own cluster tells its server that it listens, before it has joined Dask.
+"""The card file through which an embedded worker announces itself before it joins Dask.
 
-Importing Dask and being listed by its scheduler take longer than all the rest of a worker's start,
-and flows need neither. The card holds a token, so only its owner may read the file.
+Importing Dask and registering with its scheduler take longer than the rest of a worker's startup,
+and flows need neither. The card contains a token, so only its owner may read the file.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ logger = logging.getLogger(__name__)
 
 
 def leave_card(folder: Path, card: WorkerCard) -> None:
-    """Write the card of this process into a folder; when that fails, Dask still tells of it."""
+    """Write this process's card file. If that fails, the server still finds the worker via Dask."""
     try:
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         write_private(_file(folder, card.name), card.to_text().encode(), sync=False)
@@ -29,7 +29,7 @@ def leave_card(folder: Path, card: WorkerCard) -> None:
 
 
 async def await_card(folder: Path, name: str, pid: int) -> WorkerCard:
-    """Wait until a process has left its card, and take it."""
+    """Wait for a process's card file, then read and delete it."""
     while (card := await asyncio.to_thread(_take, _file(folder, name), pid)) is None:  # noqa: ASYNC110 - there is no event to wait for
         await asyncio.sleep(LOOK_EVERY_S)
     return card

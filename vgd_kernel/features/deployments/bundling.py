@@ -1,4 +1,4 @@
-"""The Python environment of a revision: fixed when it is deployed, and supplied to its workers."""
+"""Locks a revision's Python environment at deploy time, and supplies it to workers."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from vgd_kernel.services.store import Store
 
 
 class Bundling:
-    """Joins the store with the server's cache. The methods raise `PackageError`."""
+    """Moves bundles between the store, the cache and workers. The methods raise `PackageError`."""
 
     def __init__(self, store: Store, cache: Cache) -> None:
         self._store, self._cache = store, cache
@@ -66,7 +66,7 @@ class Bundling:
         return lock
 
     def keep(self, draft: Revision, lock: Lock | None, guard: PolicyGuard) -> str:
-        """Store a revision's bundle and return its hash; without a lock, the one that it names."""
+        """Store a revision's bundle and return its hash. Without a lock, reuse its existing one."""
         digest = draft.origin.bundle
         if lock is not None:
             digest = collect(draft.flow, guard.folder, lock, self._cache, guard.refusal)

@@ -1,4 +1,4 @@
-"""JSON objects over a stream: four bytes of length, then the text. Both ends of a link use it."""
+"""Length-prefixed JSON frames over a stream, used by both ends of a server-worker link."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from vgd_kernel.system.rpc import FramedStream, framed, read_framed
 from vgd_kernel.system.tasks import awake_timeout
 
 MAX_FRAME_BYTES = 256 * 1024 * 1024
-"""A longer frame is nonsense or an attack; a flow of 25,000 nodes is about 10 MB."""
+"""A longer frame is corrupt or malicious; a flow of 25,000 nodes is about 10 MB."""
 
 MAX_UNSENT_BYTES = 64 * 1024 * 1024
-"""A peer that lets more pile up is too slow and is cut off; it can come back and catch up."""
+"""A peer with a larger write backlog is disconnected; it can reconnect and catch up."""
 
 BATCH_BYTES = 64 * 1024
 
 
 class Channel(FramedStream):
-    """One connection. Reading ends with None; writing to a closed one does nothing."""
+    """A JSON connection. Once it is closed, reads return None and writes do nothing."""
 
     @property
     def local_host(self) -> str:
@@ -28,7 +28,7 @@ class Channel(FramedStream):
         return str((self.writer.get_extra_info("sockname") or ("",))[0])
 
     async def read(self) -> dict[str, Any] | None:
-        """Return the next object; None when the other side is gone or talks nonsense."""
+        """Return the next object, or None if the peer is gone or sent an invalid frame."""
         text = await read_framed(self.reader, MAX_FRAME_BYTES)
         try:
             data = text and json.loads(text)
@@ -37,7 +37,7 @@ class Channel(FramedStream):
         return data if isinstance(data, dict) else None
 
     def write(self, data: dict[str, Any]) -> None:
-        """Send an object; a peer that does not read is cut off.
+        """Send an object. A peer that does not read is disconnected.
 
         Raises:
             ValueError: It is longer than `MAX_FRAME_BYTES`.
@@ -54,12 +54,12 @@ class Channel(FramedStream):
             self.abort()
 
     async def send(self, data: dict[str, Any]) -> None:
-        """Write an object, and wait until the peer has taken most of what was written."""
+        """Write an object, and wait for the write buffer to drain."""
         self.write(data)
         await self.drain()
 
     async def drain_or_abort(self, limit_s: float) -> None:
-        """Wait for a slow peer, but cut off one that takes nothing for so long."""
+        """Wait for a slow peer, but disconnect one that reads nothing for ``limit_s``."""
         while True:
             unsent_bytes = self.writer.transport.get_write_buffer_size()
             with contextlib.suppress(TimeoutError):
@@ -69,25 +69,25 @@ class Channel(FramedStream):
                 return self.abort()
 
     async def close(self) -> None:
-        """Send what is left, at most for a second, and close."""
+        """Flush for up to a second, then close."""
         self.writer.close()
         try:
             async with asyncio.timeout(1.0):
                 await self.writer.wait_closed()
         except OSError:
-            return  # the other side was faster
+            return  # the peer closed first
         except TimeoutError:
             await self.drop()
 
     async def drop(self) -> None:
-        """Close without sending what is left."""
+        """Close without flushing."""
         self.abort()
         with contextlib.suppress(OSError):
             await self.writer.wait_closed()
 
 
 class BatchingChannel(Channel):
-    """For a metered link: log records and state that nothing waits for go with the next frame."""
+    """A channel for metered links that holds logs and non-urgent state until the next frame."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         super().__init__(reader, writer)

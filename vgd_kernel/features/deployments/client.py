@@ -1,4 +1,4 @@
-"""The calls of a `Client` about workers, deployments, rollouts and stages."""
+"""The `Client` methods for workers, deployments, rollouts and stages."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ FOLLOW_EVERY_S = 0.5
 
 
 _UNKNOWN_PATHS = re.compile(r'field "(source|folder)": Extra inputs')
-"""How a server of release 0.2.0 refuses the fields ``source`` and ``folder``."""
+"""Matches the error with which a 0.2.0 server rejects ``source`` and ``folder``."""
 
 
 class DeploymentCalls(BaseClient):
@@ -247,7 +247,7 @@ class DeploymentCalls(BaseClient):
             # during a build, the state is still that of the previous revision
             if not (building or shown(found)["state"] in ("starting", "waiting")) or left_s <= 0:
                 return found
-            # every change of state is a line of the log; a source that is ready is none
+            # every state change is logged, but a source becoming ready is not
             after = self.logs(name, after=after, wait_s=min(0.1 if runs else 1.0, left_s))["next"]
 
     def start(self, name: str) -> Json:

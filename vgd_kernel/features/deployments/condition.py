@@ -1,9 +1,9 @@
-"""The condition of a deployment: the one verdict that every surface shows. Pure.
+"""Computes a deployment's condition, the health status that every interface shows. Pure.
 
-``state`` says whether workers run the flow. The condition also says whether it works. It is the
-state, but for a running flow: that is ``degraded`` while a node was left out or a source does not
-work, and still ``starting`` until every source has connected or failed. It is ``busy`` while a
-long call blocks one of its workers.
+``state`` says whether workers run the flow; the condition also says whether it works. The two
+differ only for a running flow, which is ``degraded`` while a node is skipped or a source is
+failing, ``starting`` until every source has connected or failed, and ``busy`` while a long call
+blocks one of its workers.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ def condition_of(
     others: Iterable[Fault] = (),
     busy: Mapping[str, str] | None = None,
 ) -> Json:
-    """Return the condition of some replicas that have a state and a reason for it.
+    """Return the condition of a set of replicas.
 
     Args:
         state: As in the deployment's JSON.
@@ -57,5 +57,5 @@ def condition_of(
 
 
 def faults_of(report: Mapping[str, Any]) -> tuple[Fault, ...]:
-    """Return the faults in what a worker says of a replica; see ``HostedFlow.to_json``."""
+    """Return the faults in a worker's report on a replica; see ``HostedFlow.to_json``."""
     return tuple(map(Fault.from_json, report.get("faults", ())))

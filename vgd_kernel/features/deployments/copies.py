@@ -1,9 +1,8 @@
-"""What the placement machine knows of a deployment: its copies, and what they sum up to.
+"""The placement machine's model of a deployment and its replicas (*copies* in the code).
 
-A deployment runs as copies: one per partition of its flow, or several where a partition has
-replicas. The id of a copy is the name of the deployment, with the number of the replica and the
-name of the partition where there is more than one: ``plant``, ``plant#1``, ``plant/vision``,
-``plant#1/vision``. Names of deployments hold neither ``#`` nor ``/``.
+Each partition of a flow runs as one or more replicas. A replica's ID is the deployment's name, with
+the replica number and the partition name where there is more than one: ``plant``, ``plant#1``,
+``plant/vision``, ``plant#1/vision``. Deployment names contain neither ``#`` nor ``/``.
 
 A part with ``each`` has an *instance* for every device of its group instead. A device keeps its
 replica number, from `FIRST_DEVICE` on, for the life of the deployment.
@@ -32,7 +31,7 @@ Phase = Literal[
 _WORST_FIRST: tuple[Phase, ...] = (
     "failed", "missing", "waiting", "settling", "starting", "updating", "running", "stopped"
 )  # fmt: skip
-"""The phase of a deployment is the first of these that a copy of it is in."""
+"""A deployment's phase is the first of these that any of its replicas is in."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,15 +44,15 @@ class Staging:
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """A partition as the machine sees it.
+    """A partition, as the placement machine sees it.
 
     Attributes:
-        name: Of the partition.
-        placement: What its copies ask for; ``near`` and ``apart`` name partitions.
-        modules: Python modules that its nodes need.
-        revision: The one that its copies run; 0: the newest.
-        is_shifted: Its flow has the nodes that give messages to a canary.
-        staging: Which devices have the newest revision; None: all.
+        name: The partition's name.
+        placement: Its requirements; ``near`` and ``apart`` name partitions.
+        modules: The Python modules that its nodes need.
+        revision: The revision that its replicas run; 0 for the newest.
+        is_shifted: Its flow has the nodes that divert messages to a canary.
+        staging: The devices that have the newest revision; None for all.
         base_labels: The group of the staging's base, which other devices must not run.
         has_environment: Its flow declares a Python environment.
     """
@@ -85,47 +84,46 @@ def deployment_of(copy: str) -> str:
 
 
 def partition_of(copy: str) -> str:
-    """Return the partition that a copy is of."""
+    """Return the partition name in a replica's ID."""
     return copy.partition("/")[2] or MAIN
 
 
 def is_canary(copy: str) -> bool:
-    """Tell whether a copy runs a revision on trial, beside the one that has the sources."""
+    """Return whether a replica runs a canary, beside the revision that has the sources."""
     return is_canary_partition(partition_of(copy))
 
 
 def replica_of(copy: str) -> int:
-    """Return which copy of its partition a copy is."""
+    """Return the replica number in a replica's ID."""
     return int(copy.partition("/")[0].partition("#")[2] or 0)
 
 
 @dataclass(slots=True)
 class Copy:
-    """One run of a partition, somewhere.
+    """A replica: one run of a partition.
 
     Attributes:
         id: See `copy_id`.
-        epoch: Of the last start.
-        part: What it is a copy of; None when it is not wanted any more (its epoch must not be used
-            again).
-        replica: 0, 1, ...
+        epoch: The epoch of its last start.
+        part: Its partition; None once it is no longer wanted (its epoch must not be reused).
+        replica: Its number, from 0.
         phase: See `vgd_kernel.features.deployments.control.machine`.
-        reason: Why it is in this phase, empty when that is plain.
-        address: Its worker while starting, running and updating, else empty.
+        reason: Why it is in this phase; empty if that is obvious.
+        address: Its worker while starting, running or updating; otherwise empty.
         missed: The worker that may still run it while it is missing, and when that was lost.
-        ordered: Revision that it was told to run last, 0 before the first.
-        is_shifted: Whether that order had the nodes that give messages to a canary.
-        runs: Revision that ran last, 0 before the first.
-        refused: Revision that could not be taken in place of the one that runs, else 0.
-        refusal: Why not.
+        ordered: The revision of its last order; 0 before the first.
+        is_shifted: Whether that order had the nodes that divert messages to a canary.
+        runs: The revision that ran last; 0 before the first.
+        refused: The revision that could not be applied in place, or 0.
+        refusal: The reason for that.
         preparing: The worker and the revision whose environment it waits for while it runs.
-        prepared: Those whose environment was built last.
-        progress: How far the build of an environment is; empty without one.
-        problems: What was left out of the run.
-        faults: The nodes of the run that do not work now.
-        losses: When it was charged for a lost worker, lately.
+        prepared: The worker and the revision whose environment was built last.
+        progress: The progress of an environment build; empty without one.
+        problems: The problems that the run reported, such as skipped nodes.
+        faults: The nodes of the run that are failing now.
+        losses: The recent times when it was charged for a lost worker.
         was_lost: Whether a worker was lost under this revision, whatever the cause.
-        ends_workers: Whether it has failed because it ended workers.
+        ends_workers: Whether it has failed because it crashed workers.
         last_machine: The `machine_of` its last worker.
         device: The name of its device, if it is an instance.
     """
@@ -161,7 +159,7 @@ class Copy:
 
     @property
     def is_placed(self) -> bool:
-        """Whether a worker has it, or was told to."""
+        """Whether it is assigned to a worker."""
         return self.phase in ("starting", "running", "updating")
 
     @property
@@ -170,7 +168,7 @@ class Copy:
         return self.refusal if self.refused == self.ordered else ""
 
     def startable(self, revision: int) -> int:
-        """Return a revision; the one that ran when that cannot be taken."""
+        """Return ``revision``, or the one that last ran if ``revision`` was refused."""
         return self.runs if self.runs and self.refused == revision else revision
 
 
@@ -189,7 +187,7 @@ class Device:
 
 @dataclass(slots=True)
 class Item:
-    """What the machine knows of one deployment.
+    """The placement state of one deployment.
 
     Attributes:
         name: Its name.
@@ -214,7 +212,7 @@ class Item:
     _next_number: int = FIRST_DEVICE
 
     def restore(self, epochs: Mapping[str, int], cards: Mapping[str, WorkerCard]) -> None:
-        """Take up the stored copies, each with its last epoch and worker."""
+        """Restore the stored replicas, each with its last epoch and worker."""
         for id, epoch in epochs.items():
             copy = self.copies[id] = Copy(id, epoch, replica=replica_of(id))
             self._next_number = max(self._next_number, copy.replica + 1)
@@ -226,7 +224,7 @@ class Item:
                 self.devices.setdefault(card.name, Device(copy.replica, card)).instances[id] = copy
 
     def add_device(self, card: WorkerCard) -> Device:
-        """Return the device of a card. A worker without a fixed name is known by its home."""
+        """Return a card's device. One without a fixed name is matched by its data directory."""
         device = self.devices.get(card.name)
         if device is None and card.home:
             device = self.devices.pop(self._homes.get(card.home, ""), None)
@@ -247,13 +245,13 @@ class Item:
                 copy.part, copy.device, device.instances[id] = part, device.card.name, copy
 
     def take(self, parts: Sequence[Part]) -> list[Copy]:
-        """Have the copies of these parts from now on; return those that are not wanted any more."""
+        """Set the partitions; return the replicas that are no longer wanted."""
         wanted = {}
         for part in parts:
             for replica in range(0 if part.placement.each else part.placement.replicas):
                 id = copy_id(self.name, part.name, replica)
                 copy = wanted[id] = self.copies.get(id) or Copy(id, self.first_epoch)
-                if copy.part is None:  # what a worker still runs is taken to be as the store says
+                if copy.part is None:  # assume that a surviving run matches the store
                     copy.is_shifted = part.is_shifted
                 elif copy.part.placement.names_a_worker and not part.placement.names_a_worker:
                     copy.last_machine = ""  # it was there only because it asked to be
@@ -281,19 +279,19 @@ class Item:
         return (copy.part.revision if copy.part else 0) or self.revision
 
     def is_outdated(self, copy: Copy) -> bool:
-        """Tell whether a copy was told to run something else than it is to run."""
+        """Return whether a replica's last order differs from what it should run."""
         is_shifted = copy.part is not None and copy.part.is_shifted
         return (copy.ordered, copy.is_shifted) != (self.revision_of(copy), is_shifted)
 
     def about(self, copy: Copy, text: str) -> str:
-        """Return a text about a copy, which is named when there are others."""
+        """Prefix a message with the replica's name, unless it is the only replica."""
         if copy.device:
             return f"{copy.device}: {text}"
         others = self.group_parts or any(other is not copy for other in self.wanted())
         return f"{copy.id.removeprefix(self.name).strip('/') or MAIN}: {text}" if others else text
 
     def worst(self) -> Copy:
-        """Return the copy that the deployment is shown by; a group runs while any device does."""
+        """Return the replica that determines the status; a group runs while any device does."""
         copies = list(self.planned)
         for part in self.group_parts:
             instances = [copy for copy in self.wanted() if copy.part is part]
@@ -303,17 +301,17 @@ class Item:
 
     @property
     def phase(self) -> Phase:
-        """The phase of the whole."""
+        """The deployment's overall phase."""
         return self.worst().phase
 
     @property
     def reason(self) -> str:
-        """Why it is in its phase, empty when that is plain; for instances see `group_status`."""
+        """Why it is in its phase, if that is not obvious; for instances see `group_status`."""
         copies = (copy for copy in (self.worst(), *self.planned) if not copy.device)
         return next((self.about(copy, copy.reason) for copy in copies if copy.reason), "")
 
     def asks(self) -> Iterator[Ask]:
-        """Yield what its copies ask the planner for, but for those that are not to run now."""
+        """Yield the planner requests of the replicas that should be running now."""
         replicas = {c.part.name: c.part.placement.replicas for c in self.planned if c.part}
         for copy in self.planned:
             if copy.part is None or copy.phase in ("stopped", "missing", "failed"):

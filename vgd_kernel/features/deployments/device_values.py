@@ -1,4 +1,4 @@
-"""The environment variables and secrets that each device of a group has for itself. Pure.
+"""Per-device environment variables and secrets of a group. Pure.
 
 They are part of a revision, so they roll out and roll back with it. A stored revision has only
 references into the secret store, and the order for a device resolves only that device's own.
@@ -25,7 +25,7 @@ Changes = Mapping[str, Mapping[str, str | None] | None]
 """Values to set, by device and variable. None removes a variable, or all of a device."""
 
 ValuesByDevice = Mapping[str, Mapping[str, Any] | None]
-"""`Changes` as a program passes them, with numbers and the like."""
+"""`Changes` as a caller passes them, before values are converted to strings."""
 
 
 @dataclass(frozen=True)
@@ -66,10 +66,10 @@ class DeviceValues:
         return DeviceValues(*({name: change(own) for name, own in kind.items()} for kind in kinds))
 
     def require(self, device: str, environment: Mapping[str, str], flow: list[Entry]) -> None:
-        """Refuse a device that lacks a variable which other devices have and its flow names.
+        """Check that a device has each variable that other devices have and its flow uses.
 
         Raises:
-            FlowError: Says how to set it.
+            FlowError: A variable is missing.
         """
         lacking = sorted(self.variables - environment.keys())
         text = json.dumps(flow, ensure_ascii=False) if lacking else ""

@@ -1,4 +1,4 @@
-"""Errors of deployments, in the one tree."""
+"""Exception classes for deployments and workers."""
 
 from __future__ import annotations
 
@@ -6,19 +6,19 @@ from vgd_kernel.model.errors import FlowError, WorkerLostError
 
 
 class UnknownDeploymentError(FlowError):
-    """A deployment, or a revision of one, that is not there."""
+    """A deployment or revision does not exist."""
 
     http_status = 404
 
 
 class UnknownWorkerError(FlowError):
-    """A worker that is not there."""
+    """A worker does not exist."""
 
     http_status = 404
 
 
 class DeploymentStateError(FlowError):
-    """Something was asked of a deployment that its state does not allow."""
+    """The deployment's current state does not allow the request."""
 
     http_status = 409
 
@@ -32,4 +32,4 @@ class WorkerBusyError(WorkerLostError):
 
 
 class WorkerRefusedError(WorkerLostError):
-    """A worker that is there but cannot be believed, or does not believe us."""
+    """A worker and the server do not trust each other, or are incompatible."""

@@ -1,4 +1,4 @@
-"""Which folder a deployment has on the worker that runs it."""
+"""Resolves the folder in which a deployment runs on a worker."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sums up the instances of a deployment that runs on each device of a group. Pure."""
+"""Summarizes the instances of a deployment that runs on each device of a group. Pure."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ NAMED_DEVICES = 3
 
 
 def instance_state(copy: Copy) -> tuple[State, str]:
-    """Return how an instance is, and why."""
-    if copy.phase == "stopped":  # it has a reason only while its device has not been told
+    """Return an instance's state and the reason for it."""
+    if copy.phase == "stopped":  # it has a reason only until its device gets the order
         return "offline" if copy.reason else "stopped", copy.reason
     if copy.phase in ("missing", "settling"):
         return "offline", copy.reason
@@ -42,7 +42,7 @@ def members(item: Item) -> dict[str, Device]:
 
 
 def group_status(item: Item) -> tuple[dict[str, Any], str]:
-    """Return the counts of devices as JSON, and what is wrong; that is empty when nothing is."""
+    """Return the device counts as JSON, and a summary of the problems, if any."""
     devices = members(item)
     states = {name: device_state(device) for name, device in devices.items()}
     names = {state: [n for n in states if states[n][0] == state] for state in _WORST_FIRST}

@@ -1,4 +1,4 @@
-"""Tells machines apart by something that a copy of their disk does not contain."""
+"""Identifies a machine by hardware IDs, which a clone of its disk does not share."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""How a new machine becomes a member: by a token of its own, or one that a fleet shares.
+"""Enrolls a new machine with a join token, which is single-use or shared by a fleet.
 
-The token holds a secret and the fingerprint of the authority. The machine first asks for the
-authority's certificate and compares; only then, on a second connection, it shows the secret, so
-that nobody in between learns it. Its private key never leaves it. A retry shows the same key, so it
-is not counted as another use of the token.
+The token contains a secret and the fingerprint of the certificate authority. The machine first
+fetches and checks the authority's certificate. Only then does it send the secret, on a second
+connection, so that an intermediary cannot learn it. Its private key never leaves it. A retry uses
+the same key, so it does not count as another use of the token.
 
-The same door renews the certificate of a worker that was away (`Authority.renew_absent`).
+The same endpoint renews the certificate of a worker that was offline (`Authority.renew_absent`).
 """
 
 from __future__ import annotations
@@ -51,13 +51,13 @@ LIMIT_S = 10.0
 """Time for a machine's first attempt; it doubles with each retry."""
 
 LONGEST_ATTEMPT_S = 60.0
-"""The most that it grows to, and how long a server waits for a request."""
+"""The maximum of that timeout, and how long a server waits for a request."""
 
 PATIENCE_S = 180.0
 """How long a machine keeps trying to join."""
 
 SCHEDULER = "scheduler"
-"""File in the folder of an identity: where its cluster is."""
+"""The file in an identity folder that has the scheduler's address."""
 
 JOINED_BY = "invitation.sha256"
 
@@ -69,18 +69,12 @@ class _TemporaryError(PeerError):
 
 
 class Door:
-    """Lets in who has a token."""
+    """The server's enrollment endpoint, which exchanges join tokens for certificates."""
 
     def __init__(
         self, authority: Authority, identity: Identity, scheduler: Callable[[], str]
     ) -> None:
-        """Prepare.
-
-        Args:
-            authority: Made the tokens.
-            identity: Who the server is.
-            scheduler: Gives the address that new workers join; empty before it is known.
-        """
+        """``scheduler`` returns the address that new workers join; empty until it is known."""
         self._authority = authority
         self._identity = identity
         self._scheduler = scheduler
@@ -90,7 +84,7 @@ class Door:
     async def open(
         self, host: str, port: int, on_uplink: OnStreams | None = None
     ) -> AsyncIterator[int]:
-        """Listen while the block runs; give the port. Workers that dial in go to ``on_uplink``.
+        """Listen for the block and yield the port. Workers that dial in go to ``on_uplink``.
 
         Raises:
             OSError: The port is taken.
@@ -154,22 +148,22 @@ async def join(
     name: str = "",
     patience_s: float = PATIENCE_S,
 ) -> Identity:
-    """Become a member; write the identity and the scheduler's address into a folder.
+    """Enroll this machine, and write its identity and the scheduler's address to a folder.
 
-    When an identity of the same authority is there, and is valid or came of this token, nothing is
-    asked: the same command line starts a worker again and again, also without a network.
+    No request is made if the folder has an identity from the same authority that is valid or came
+    from this token. So the same command line can restart a worker, even without a network.
 
     Args:
         invitation: ``TOKEN@HOST:PORT`` or ``TOKEN@URL``, as `vgd ca token` prints it.
-        folder: Where the identity is kept; one of a worker or client that is there is replaced.
-        mesh: With mDNS in it, the token may come without an address.
-        host: Address of this machine on whose interface mDNS is asked; empty: the likely one.
-        proxy: An HTTP proxy on the way to the server.
-        name: The name to ask for with a shared token; empty for a generated one.
+        folder: The identity folder; an existing worker or client identity is replaced.
+        mesh: If it enables mDNS, the token needs no address.
+        host: The local address of the interface for mDNS; empty to guess it.
+        proxy: The HTTP proxy for connections to the server.
+        name: The name to request with a shared token; empty for a generated one.
         patience_s: How long to retry while the server is unreachable, starting or overloaded.
 
     Raises:
-        PeerError: The server is not there, is not the one of the token, or refuses.
+        PeerError: The server is unreachable, did not issue the token, or refuses.
         PlatformError: The folder holds the identity of a server, or cannot be written.
     """
     token, _, address = invitation.partition("@")
@@ -283,7 +277,7 @@ def _writing(folder: Path) -> Iterator[None]:
 
 
 async def _find_door(fingerprint: bytes, host: str) -> str:
-    """Return where a server of an authority says that it lets machines join."""
+    """Return the address of an authority's enrollment endpoint, discovered by mDNS."""
     doors, cause = [], "No server for this token was found on this network"
     try:
         from vgd_kernel.services.mesh.mdns import find_doors
@@ -300,7 +294,7 @@ async def _ask_authority(address: str, proxy: Proxy | None, fingerprint: bytes) 
     """Return the authority's certificate when it is the one that the token names."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE  # what comes is compared with the token
+    context.verify_mode = ssl.CERT_NONE  # the certificate is checked against the token
     async with _connected(address, proxy, context) as (channel, _):
         hello = await channel.read()
     if hello is None:
@@ -319,7 +313,7 @@ async def _ask_authority(address: str, proxy: Proxy | None, fingerprint: bytes) 
 async def _show(
     address: str, proxy: Proxy | None, root: x509.Certificate, request: dict[str, str]
 ) -> dict[str, Any]:
-    """Show the secret to a server that the authority vouches for; return its answer."""
+    """Send the secret to a server that the authority has certified; return its response."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.load_verify_locations(cadata=to_pem(root).decode())
@@ -329,11 +323,11 @@ async def _show(
 async def ask_door(
     address: str, proxy: Proxy | None, context: ssl.SSLContext, request: dict[str, Any]
 ) -> dict[str, Any]:
-    """Return a door's answer; the context checks that the authority vouches for the server.
+    """Send a request to an enrollment endpoint, verified by ``context``; return the response.
 
     Raises:
-        PeerError: It is no server, or refuses.
-        OSError: Nobody is there, or TLS failed.
+        PeerError: The peer is not a server, or refuses.
+        OSError: The connection or the TLS handshake failed.
     """
     async with _connected(address, proxy, context) as (channel, certificate):
         peer = Peer.from_tls(certificate)

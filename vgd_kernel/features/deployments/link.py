@@ -1,4 +1,4 @@
-"""The server's end of a link to a worker: requests, pushes, and the moment it is lost."""
+"""The server's end of a link to a worker: requests, pushes, and failure detection."""
 
 from __future__ import annotations
 
@@ -30,10 +30,10 @@ if TYPE_CHECKING:
     from vgd_kernel.services.security.names import Peer
 
 CONNECT_LIMIT_S = 2.0
-"""Time for a worker to take a connection and show its card."""
+"""Time for a worker to accept a connection and send its card."""
 
 LONGEST_CONNECT_S = 15.0
-"""The most that patience makes of it: a worker that is back after a cut waits for the next try."""
+"""The maximum connect timeout: after an outage, a worker waits for the next attempt."""
 
 REQUEST_LIMIT_S = 30.0
 """Time for an answer; a flow of 25,000 nodes starts in a few seconds.
@@ -50,18 +50,18 @@ _IMMEDIATE = frozenset({"beat", "cluster", "leader"})
 """Requests that a worker answers as soon as its event loop runs."""
 
 _INTERACTIVE = frozenset({"ask", "send", "status"})
-"""Requests that a person waits for."""
+"""Requests that a user waits for."""
 
 _ORDERS = frozenset({"send", "start", "stop", "watch", "wire"})
 
 ATTENTIVE_S = 10.0
-"""For so long after one of the `_ORDERS`, a device is asked as often as any other worker."""
+"""For this long after one of the `_ORDERS`, a device is polled as often as other workers."""
 
 OnPush = Callable[[dict[str, Any]], None]
 
 
 class Link:
-    """An open link.
+    """An open connection from the server to a worker.
 
     Attributes:
         card: The worker at the other end.
@@ -120,14 +120,15 @@ class Link:
         """Open a link.
 
         Args:
-            card: Where the worker is.
-            identity: Who we are; without one only workers of this machine are spoken to.
-            patience_s: How long a worker may be silent; it has as long to answer, within limits.
+            card: The worker.
+            identity: The server's identity; without one, only local workers are accepted.
+            patience_s: The heartbeat timeout, which also serves as the connect timeout, within
+                limits.
 
         Raises:
-            WorkerLostError: Nobody listens there, or it is another worker.
-            WorkerBusyError: Its process runs, and does not answer now.
-            WorkerRefusedError: One side does not believe the other.
+            WorkerLostError: Nothing listens there, or it is another worker.
+            WorkerBusyError: The worker is running but not responding.
+            WorkerRefusedError: One side does not trust the other.
         """
         _check_protocol(card)
         context, peer, curve_key = _context_for(card, identity), None, b""
@@ -226,7 +227,8 @@ class Link:
         tasks = [asyncio.ensure_future(end) for end in ends]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-            self._channel.write({"op": "lost"})  # should it hear us still: this is no end of ours
+            # if this arrives, the close does not free the lease
+            self._channel.write({"op": "lost"})
             return self.doom or done.pop().result()
         except asyncio.CancelledError:
             if self.device is not None:
@@ -272,7 +274,7 @@ class Link:
         return "it was shut down" if self.has_shut_down else why
 
     async def request(self, op: str, **fields: Any) -> Any:
-        """Ask the worker and return its answer.
+        """Send a request to the worker and return its result.
 
         Raises:
             WorkerLostError: It went away, or did not answer in time.
@@ -313,7 +315,7 @@ class Link:
         )
 
     def attend(self) -> None:
-        """Ask a device as often as any other worker, for `ATTENTIVE_S`."""
+        """Poll a device as often as any other worker, for `ATTENTIVE_S`."""
         self._attentive_until_s = time.monotonic() + ATTENTIVE_S
         self._reports.clear()
         self._ordered.set()
@@ -369,7 +371,7 @@ class Link:
             return await open_tunnel(self.card.host, self.card.port, self.card.token, self._context)
 
     def abort(self) -> None:
-        """Close at once; open requests fail."""
+        """Close immediately; pending requests fail."""
         self.is_lost = True
         self._channel.abort()
         self._pending.fail_all(self._lost_error)
@@ -418,7 +420,7 @@ def _check_name(card: WorkerCard, peer: Peer, channel: Channel) -> None:
 
 
 async def _greet(channel: Channel, token: str) -> dict[str, Any] | None:
-    """Show the token and return the worker's hello, None when it does not want us."""
+    """Send the token and return the worker's hello, or None if it rejects the token."""
     try:
         channel.write({"token": token})
         return await channel.read()
@@ -428,7 +430,7 @@ async def _greet(channel: Channel, token: str) -> dict[str, Any] | None:
 
 
 def _rebuild(error: dict[str, Any]) -> VgdError:
-    """Return the error that a worker described, of the same class where a text makes one."""
+    """Rebuild a worker's error, with its original class if that takes only a message."""
     found = getattr(errors, str(error.get("kind")), None)
     text = str(error.get("text"))
     if isinstance(found, type) and issubclass(found, VgdError) and "__init__" not in vars(found):

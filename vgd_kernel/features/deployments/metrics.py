@@ -1,4 +1,4 @@
-"""The metrics that only a deployment has."""
+"""The Prometheus metrics that are specific to deployments."""
 
 from vgd_kernel.model.metric import Metric
 

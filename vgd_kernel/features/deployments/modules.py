@@ -1,4 +1,4 @@
-"""Which Python modules a flow needs, and which a worker has: compared before a flow is placed."""
+"""Lists the Python modules that a flow needs and that a worker has, for placement."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from vgd_kernel.model.python_environment import declarations
 from vgd_kernel.model.registry import GROUP, Registry, installed
 
 ENVIRONMENTS = "support for Python environments (upgrade VisualGridDev)"
-"""Is listed among the modules of the workers that have it."""
+"""A pseudo-module that workers list if they support Python environments."""
 
 
 def needed_modules(

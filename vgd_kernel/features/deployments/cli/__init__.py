@@ -1,4 +1,4 @@
-"""The commands of this feature."""
+"""The ``vgd`` commands for deployments, workers and certificates."""
 
 TASKS = {
     "common": ("deploy", "ps", "logs"),

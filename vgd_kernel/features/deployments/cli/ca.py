@@ -1,4 +1,4 @@
-"""``vgd ca``: who belongs to the cluster. Certificates for machines and people."""
+"""``vgd ca``: manage the certificates and join tokens of the cluster's machines and users."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Carry out one part."""
+    """Run the subcommand."""
     from vgd_kernel.services.security.authority import Authority
     from vgd_kernel.settings import identity_folder, read_settings, security_folder
 

@@ -47,7 +47,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it, and print the devices."""
+    """Run the subcommand, and print the devices."""
     with server() as client:
         if arguments.verb == "forget":
             client.forget_group_device(arguments.name, arguments.device)

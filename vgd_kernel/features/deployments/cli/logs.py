@@ -1,4 +1,4 @@
-"""``vgd logs NAME``: what the nodes of a deployment and the platform wrote."""
+"""``vgd logs NAME``: print the log or the debug messages of a deployment."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print the lines there are, then those that come."""
+    """Print the existing lines and, with ``--follow``, new ones."""
     requested = number_format(arguments)
     if arguments.numbers and not arguments.messages:
         raise FlowError("--numbers applies only to messages. Add --messages, or remove --numbers.")

@@ -1,4 +1,4 @@
-"""``vgd promote NAME``: give what was tested to a stage."""
+"""``vgd promote NAME``: deploy a tested revision to a stage."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Show, ask, promote; 2 when nothing was promoted, 1 when it does not run there."""
+    """Preview, confirm and promote. Return 2 if nothing was promoted, 1 if it does not run."""
     placement: dict[str, Any] = {"labels": read_pairs(arguments.on)} if arguments.on else {}
     if arguments.replicas is not None:
         placement["replicas"] = arguments.replicas

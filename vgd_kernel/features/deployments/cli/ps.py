@@ -1,4 +1,4 @@
-"""``vgd ps``: the deployments of a server."""
+"""``vgd ps``: list the deployments or workers of a server."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``vgd rollout status|finish|abort|history``: follow and end rollouts, see how revisions did."""
+"""``vgd rollout status|finish|abort|history``: follow and end rollouts, and list revisions."""
 
 from __future__ import annotations
 
@@ -145,7 +145,7 @@ def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_j
 
 
 def explain_timeout(deployment: dict[str, Any], wait_s: float) -> None:
-    """Say so if the wait ended before the deployment had started."""
+    """Print a warning if the wait timed out before the deployment started."""
     if (state := shown(deployment)["state"]) in ("starting", "waiting"):
         say(
             f'vgd: Timed out while "{deployment["name"]}" was still {state} (--wait '
@@ -155,7 +155,7 @@ def explain_timeout(deployment: dict[str, Any], wait_s: float) -> None:
 
 
 def report(client: Client, deployment: dict[str, Any], arguments: argparse.Namespace) -> int:
-    """Follow and print a deployment that has a new revision; 1 unless that works, or is to run."""
+    """Follow and print a deployment's new revision. Return 1 unless it works or is detached."""
     name, number, rollout = deployment["name"], deployment["revision"], deployment["rollout"]
     if note := deployment.get("folder_note"):
         say(f"vgd: warning: {note}", error=True)
@@ -181,7 +181,7 @@ def report(client: Client, deployment: dict[str, Any], arguments: argparse.Names
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it, and print how things are then."""
+    """Run the subcommand, and print the resulting status."""
     with server() as client:
         if arguments.verb == "history":
             _print_history(client.history(arguments.name, days=arguments.days), arguments.json)

@@ -1,4 +1,4 @@
-"""Rollouts, promotions and the figures of a history as text, for terminal and notebook."""
+"""Formats rollouts, promotions, history metrics and URLs for the terminal and notebooks."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def follow(client: Client, name: str, timeout_s: float | None = None) -> dict[st
 
 
 def percent(share: float | None) -> str:
-    """Return a share; one that is not quite whole never reads as 100 %.
+    """Format a fraction as a percentage. A value below 1 is never rounded up to 100 %.
 
     >>> percent(0.25), percent(0.99951), percent(0.9999999), percent(None)
     ('25 %', '99.95 %', '99.99 %', '-')
@@ -43,7 +43,7 @@ def percent(share: float | None) -> str:
 
 
 def figure_texts(figures: Json) -> dict[str, str]:
-    """Return the figures of a history by their names."""
+    """Return the formatted metrics of a history, by label."""
     mttr_s, incidents = figures["mttr_s"], figures["incidents"]
     rate = f"{figures['failed']} of {figures['deployments']}"
     return {
@@ -56,7 +56,7 @@ def figure_texts(figures: Json) -> dict[str, str]:
 
 
 def promotion_lines(promotion: Json) -> Iterator[str]:
-    """Yield what a promotion changes, and what stands in its way."""
+    """Yield the lines that describe a promotion's changes and blockers."""
     stage, present = promotion["stage"], promotion["target_revision"]
     yield (
         f"{promotion['source']} revision {promotion['revision']} ({promotion['verdict']}) -> "

@@ -1,4 +1,4 @@
-"""``vgd send NAME NODE JSON``: hand a message to a node of a running deployment."""
+"""``vgd send NAME NODE JSON``: send a message to a node of a running deployment."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Send it; the node has it when this returns."""
+    """Send the message. The node has received it when this returns."""
     try:
         value = json.loads(arguments.msg)
     except json.JSONDecodeError as error:

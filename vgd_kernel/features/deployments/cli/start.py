@@ -24,7 +24,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Start it, wait, and print how it is; 1 when it has failed or is degraded."""
+    """Start the deployment, wait, and print its status. Return 1 if it is failed or degraded."""
     with server() as client:
         client.start(arguments.name)
         deployment = client.settle(arguments.name, timeout_s=arguments.wait)

@@ -22,7 +22,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Stop it and print what is left of it."""
+    """Stop the deployment and print its status."""
     with server() as client:
         found = client.stop(arguments.name)
         if arguments.remove:

@@ -138,7 +138,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do what the verb says; without one, be a worker until a signal ends it."""
+    """Run the subcommand. Without one, run a worker until a signal stops it."""
     verb = arguments.verb
     if "://" in verb:
         verb, arguments.scheduler = "", verb
@@ -211,7 +211,7 @@ def _work(
     from vgd_kernel.features.edge.tables.table_file import TableFile
     from vgd_kernel.model.registry import installed
 
-    sys.path.append(os.getcwd())  # noqa: PTH109 - flows may import what lies in the folder
+    sys.path.append(os.getcwd())  # noqa: PTH109 - flows may import modules from the folder
     options = WorkerOptions(
         scheduler=scheduler,
         identity=identity,
@@ -244,7 +244,7 @@ def _work(
         )
         if restart is not None:
             if restart.is_requested and home is not None:
-                home.close()  # on Windows this process stays, and would keep the lock
+                home.close()  # on Windows this process stays alive and would hold the lock
             restart.carry_out()
         end_for_certain(arguments)
 
@@ -259,7 +259,7 @@ def _secrets_folder() -> Path:
 
 
 def _wire_logs(arguments: argparse.Namespace, scheduler: str, identity: Identity | None) -> Path:
-    """Return a folder that the next worker finds again, whatever its name is."""
+    """Return the folder for wire logs, which does not depend on the worker's name."""
     from vgd_kernel.features.deployments.worker.home import wire_logs_folder
     from vgd_kernel.features.deployments.worker.worker_options import used_identity
 
@@ -272,7 +272,7 @@ def _wire_logs(arguments: argparse.Namespace, scheduler: str, identity: Identity
 def _open_home(
     arguments: argparse.Namespace, scheduler: str, identity: Identity | None
 ) -> Home | None:
-    """Return where the worker keeps its flows: the same command line finds the same folder."""
+    """Open the worker's data directory. The same command line always gets the same folder."""
     from vgd_kernel.features.deployments.worker.home import Home, digest, home_folder
     from vgd_kernel.features.deployments.worker.worker_options import used_identity
 
@@ -295,7 +295,7 @@ def _open_home(
 def _find_cluster(
     arguments: argparse.Namespace, proxy: Proxy | None
 ) -> tuple[str, Identity | None]:
-    """Return the scheduler's address and who we are; join first when there is a token."""
+    """Return the scheduler's address and this worker's identity; join first if there is a token."""
     from vgd_kernel.settings import identity_folder, read_settings
 
     settings = read_settings(Path.cwd())

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def proxy_of(arguments: argparse.Namespace, settings: Settings) -> Proxy | None:
-    """Return the HTTP proxy on the way to the server."""
+    """Return the HTTP proxy for connections to the server, if any."""
     if arguments.embedded:
         return None
     from vgd_kernel.features.deployments.uplink.dialing import Proxy
@@ -28,10 +28,10 @@ def proxy_of(arguments: argparse.Namespace, settings: Settings) -> Proxy | None:
 def with_network(
     options: WorkerOptions, arguments: argparse.Namespace, settings: Settings, proxy: Proxy | None
 ) -> WorkerOptions:
-    """Return the options with their ports, and with whether and how the worker dials out.
+    """Return the options with their port and dial-out settings filled in.
 
     Raises:
-        FlowError: It has to dial out, and cannot or may not.
+        FlowError: The worker must dial out, but that is disabled or it has not joined a server.
     """
     if arguments.embedded:  # the settings are its server's
         return replace(options, port=arguments.port or 0)

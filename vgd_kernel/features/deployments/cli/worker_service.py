@@ -22,7 +22,7 @@ _SECRET = re.compile("SECRET|TOKEN|PASSWORD|_KEY|_AUTH")
 
 
 def install(arguments: argparse.Namespace, find_cluster: Callable[[], bool]) -> int:
-    """Write the unit and start it; ``find_cluster`` joins, and tells if there is an identity."""
+    """Install and start the unit. ``find_cluster`` joins, and returns True given an identity."""
     _require_systemd(arguments)
     if "@" in arguments.proxy:
         raise PlatformError(
@@ -31,7 +31,7 @@ def install(arguments: argparse.Namespace, find_cluster: Callable[[], bool]) -> 
         )
     is_system, path = _is_system(arguments), _unit_path(arguments)
     account = (process_environment().get("SUDO_USER") or getpass.getuser()) if is_system else ""
-    is_own = account in ("", getpass.getuser())  # else the identity is for the service to fetch
+    is_own = account in ("", getpass.getuser())  # otherwise the service fetches the identity
     is_managed = not arguments.print and arguments.unit_folder is None
     if is_managed:
         _systemctl(arguments, "daemon-reload")  # fails before anything is changed
@@ -106,7 +106,7 @@ def _systemctl(arguments: argparse.Namespace, *words: str) -> None:
 
 
 def _linger() -> bool:
-    """Have the user's services start at boot, not at log-in; tell whether that was allowed."""
+    """Make the user's services start at boot instead of login; return whether that succeeded."""
     try:
         systemd_unit.control("loginctl", "enable-linger")
     except PlatformError:
@@ -141,7 +141,7 @@ def _command(arguments: argparse.Namespace, name: str, invitation: str) -> list[
 
 
 def _variables(*, is_own: bool) -> dict[str, str]:
-    """Return the settings of this shell, and what finds Node.js and the state folder."""
+    """Return this shell's settings, and the variables that locate Node.js and the state folder."""
     names = ("PATH", "XDG_STATE_HOME") if is_own else ("PATH",)
     variables = {}
     secrets = dict.fromkeys(secret_variables() & whole_environment().keys(), "")

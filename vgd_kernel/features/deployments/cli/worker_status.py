@@ -1,4 +1,4 @@
-"""``vgd worker status``: what runs on this machine, since when, and whom it last heard."""
+"""``vgd worker status``: show this machine's workers, their flows and last server contact."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ Report = Mapping[str, Any]
 
 
 def status(arguments: argparse.Namespace, workers: Path) -> int:
-    """Print the workers that run, else the last one; 1 when none runs or one has problems."""
+    """Print the running workers, or else the last one.
+
+    Return 1 if none runs or one has problems.
+    """
     reports = [each for each in read_reports(workers) if arguments.name in ("", each["name"])]
     if not reports:
         named = f" {arguments.name}" if arguments.name else ""
@@ -92,7 +95,7 @@ def _row(flow: Report, *, is_running: bool) -> dict[str, Any]:
 
 
 def _when(time_s: float) -> str:
-    """Return a moment in local time, and how far it is from now."""
+    """Format a timestamp in local time, with its distance from now."""
     span = format_duration(abs(time.time() - time_s))
     moment = local_time(time_s)
     return f"{moment} (in {span})" if time_s > time.time() else f"{moment} ({span} ago)"

@@ -1,1 +1,1 @@
-"""The server side of deployments: where replicas run, and what is known about them."""
+"""The control plane on the server: places replicas on workers and tracks their status."""

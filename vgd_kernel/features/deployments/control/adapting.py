@@ -1,4 +1,4 @@
-"""Carries out what the scaler decides about the workers of the own cluster."""
+"""The autoscaling loop, which applies the scaler's decisions to the embedded cluster."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ logger = logging.getLogger(__name__)
 
 
 async def adapt(cluster: Cluster, controller: Controller, scaler: Scaler) -> None:
-    """Look at the workers as often as they tell how they are, until cancelled."""
+    """Evaluate the workers' load once per heartbeat, until canceled."""
     while True:
         await asyncio.sleep(BEAT_S)
         step = scaler.look(_readings(controller), time.monotonic())

@@ -1,10 +1,10 @@
-"""The messages that wait on the workers' disks, and where those go whose replica has left.
+"""Tracks the messages queued on workers' disks, and routes those whose replica has left.
 
-A *backlog* is the log of a wire that no replica on its worker continues (`wires`). That
-worker sends it to the wire's present receiver. The replica's new wire waits meanwhile, which keeps
-the order, but only for a disk that can be reached. If the newest revision has no such wire, the
-messages move to the dead-letter queue. Those of a removed deployment are discarded; those of one
-that this server has never known are left alone, because its store may yet be restored.
+A *backlog* is the log of a wire that no replica on its worker continues (`wires`). That worker
+sends it to the wire's current receiver. To preserve order, the replica's new wire waits meanwhile,
+but only if the disk is reachable. If the newest revision has no such wire, the messages move to the
+dead-letter queue. Backlogs of a removed deployment are discarded. Those of a deployment that this
+server has never known are left alone, because its store may yet be restored.
 """
 
 from __future__ import annotations
@@ -35,16 +35,16 @@ from vgd_kernel.services.cluster.card import WorkerCard
 Json = dict[str, Any]
 
 LOOK_S = 1.0
-"""How often a worker is asked."""
+"""The interval for polling a worker."""
 
 BUSY_LOOK_S = 0.05
-"""The same while one of its backlogs is moving, because a wire may wait for it."""
+"""The interval while one of its backlogs is being sent, because a wire may be waiting for it."""
 
 ADOPTION_S = 10.0
-"""Time for the other workers of a machine to adopt the logs of one that has ended."""
+"""Time for the other workers of a machine to adopt the logs of one that has exited."""
 
 NEIGHBOR_LIMIT_S = 0.5
-"""A replica that starts waits so long for their answer; they may be busy."""
+"""How long a starting replica waits for those workers, which may be busy."""
 
 logger = logging.getLogger(__name__)
 
@@ -80,7 +80,7 @@ async def _no_queue(deployment: str, messages: list[Json]) -> bool:
 
 
 class BacklogBook:
-    """What a server knows of the logs of wires. All calls on its loop.
+    """The server's view of the workers' wire logs. Call it only on the server's loop.
 
     Attributes:
         dead_letters: Stores messages in a deployment's dead-letter queue; False if that is full.
@@ -95,7 +95,7 @@ class BacklogBook:
         journals: JournalBook,
         on_show: Callable[[str], None],
     ) -> None:
-        """Know of no logs yet; ``on_show`` is called with a deployment whose `faults` changed."""
+        """``on_show`` is called with the name of a deployment whose `faults` changed."""
         self.dead_letters: Callable[[str, list[Json]], Awaitable[bool]] = _no_queue
         self.on_rewire: Callable[[str], None] = lambda name: None
         self.lost: Counter[str] = Counter()
@@ -117,7 +117,7 @@ class BacklogBook:
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     async def watch(self, link: Link, may_order: Callable[[], Awaitable[object]]) -> None:
-        """Look after the logs of a worker until canceled, which means that it is lost."""
+        """Manage a worker's logs until canceled, which means that the worker is lost."""
         address = link.card.address
         try:
             while True:
@@ -154,7 +154,7 @@ class BacklogBook:
                 await asyncio.gather(*(self.look(each, adopt=True) for each in neighbors))
 
     async def look(self, link: Link, *, adopt: bool = False) -> bool:
-        """Give a worker its orders and take its report; tell whether a backlog is moving."""
+        """Send a worker its orders and read its report; return whether a backlog is moving."""
         if not link.card.can("backlogs"):
             return False
         address = link.card.address
@@ -174,7 +174,7 @@ class BacklogBook:
         )
 
     async def _ask(self, link: Link, orders: Json) -> bool:
-        """Make one request; tell whether dead letters were stored."""
+        """Make one request; return whether dead letters were stored."""
         report = await link.request("backlogs", **orders)
         self._hear(link.card, report)
         for loss in report["losses"]:
@@ -225,13 +225,13 @@ class BacklogBook:
                 row["count"], row["is_backlog"], row["is_connected"], row["is_stalled"], card, disk,
                 since_s=old.since_s if old and old.is_backlog else now_s,
             )  # fmt: skip
-        # Wires wait for backlogs. All else can wait a moment, and concerns every log of a fleet.
+        # Wires wait for backlogs. Other changes are batched, because each scans every log.
         has_backlogs = self._ahead or any(row["is_backlog"] for row in report["logs"])
         if has_backlogs or not card.uplink or now_s - self._announced_s > LOOK_S / 2:
             self._announce()
 
     def _announce(self) -> None:
-        """Pass on what has changed, by a report or with time."""
+        """Publish the changes caused by a report or by the passage of time."""
         self._announced_s, self._stranded = time.monotonic(), {}
         for name, log in tuple(self._logs.items()):
             if log.lost_s is None:
@@ -348,7 +348,7 @@ class BacklogBook:
         return [log for log in logs if log.deployment == name and self._is_current(log)]
 
     def faults(self, name: str) -> list[Fault]:
-        """Return what the status of a deployment says about messages that wait or were lost."""
+        """Return a deployment's faults for messages that are waiting or were lost."""
         counts: Counter[tuple[str, str]] = Counter()
         for log in self._of(name):
             if log.count and _is_waiting(log):
@@ -361,14 +361,14 @@ class BacklogBook:
         return [Fault("", "", "", "interrupted", cause) for cause in causes]
 
     def forget(self, name: str) -> None:
-        """Have the backlogs of a deployment discarded, because it was removed."""
+        """Discard the backlogs of a removed deployment."""
         self._removed.add(name)
         self._losses.pop(name, None)
         self.lost.pop(name, None)
 
 
 def _is_waiting(log: _Log) -> bool:
-    """Tell whether a log has more than the messages that are on their way in normal operation."""
+    """Return whether a log holds more than the messages that are normally in flight."""
     if log.lost_s is not None:
         return log.is_backlog or not log.is_connected
     return log.is_stalled or (log.is_backlog and time.monotonic() - log.since_s > STALLED_S)

@@ -1,4 +1,4 @@
-"""What the server knows of the deployments in its store, with their flows cut into parts."""
+"""The in-memory catalog of stored deployments, with their flows split into partitions."""
 
 from __future__ import annotations
 
@@ -35,19 +35,18 @@ from vgd_kernel.services.store import Store
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """A deployment and the shape of its newest revision.
+    """A deployment and the structure of its newest revision.
 
     Attributes:
-        row: As it stands in the store.
-        placement: What its flow asks for as a whole.
-        parts: The partitions, with as many replicas as there are to be.
-        crossings: What joins them.
-        homes: Id of each node to the partitions that it stands in; empty when there is one.
-        split: How the messages are divided while there is a canary; then the parts are those of
-            both revisions.
-        flows: The entries of each partition while there is a canary.
+        row: Its row in the store.
+        placement: The requirements of the flow as a whole.
+        parts: The partitions, with their desired replica counts.
+        crossings: The wires between partitions.
+        homes: The partitions that contain each node, by node ID; empty with a single partition.
+        split: The traffic split during a canary, when ``parts`` covers both revisions.
+        flows: The entries of each partition during a canary.
         origin: The source file and folder of the newest revision.
-        mqtt_clients: Its MQTT connections that have a client id.
+        mqtt_clients: Its MQTT connections that have a client ID.
         sandbox: The access of the newest revision, as JSON.
         tables: The names of its replicated tables.
     """
@@ -66,14 +65,14 @@ class Known:
 
 
 class Catalogue:
-    """The deployments by name, read from the store when they change.
+    """The deployments by name, reloaded from the store when they change.
 
     Attributes:
-        splits: Of the deployments that have a canary; they count from the next `refresh`.
-        stagings: Likewise of those with a rollout in waves.
+        splits: The traffic splits of running canaries; they take effect at the next `refresh`.
+        stagings: The same for rollouts in waves.
         describe_sandbox: Returns `Known.sandbox`; called in a thread.
         types_of: Returns the node types of a revision; called in a thread.
-        on_split: Called with the name of such a deployment when it was read again.
+        on_split: Called with the name of a deployment with a canary after it is reloaded.
     """
 
     def __init__(self, store: Store) -> None:
@@ -86,12 +85,12 @@ class Catalogue:
         self.on_split: Callable[[str], None] = lambda name: None
 
     async def load(self) -> None:
-        """Read all that is in the store."""
+        """Load all deployments from the store."""
         for row in await asyncio.to_thread(self._store[DeploymentTable].all):
             await self.refresh(row.name)
 
     async def refresh(self, name: str) -> Known:
-        """Read a deployment again.
+        """Reload a deployment.
 
         Raises:
             UnknownDeploymentError: It is not in the store.
@@ -175,7 +174,6 @@ class Catalogue:
         return known
 
     def __contains__(self, name: str) -> bool:
-        """Tell whether there is a deployment."""
         return name in self._known
 
     def __iter__(self) -> Iterator[str]:
@@ -263,13 +261,13 @@ def _mqtt_clients(known: Known, revision: Revision) -> tuple[MqttClient, ...]:
 
 
 def check_placing(flow: list[Entry], placement: Placement, replicas: Mapping[str, int]) -> int:
-    """Refuse what cannot be placed, given the numbers of copies of partitions that were scaled.
+    """Validate a flow's placement, given the replica counts of scaled partitions.
 
     Returns:
-        The number of all copies.
+        The total number of replicas.
 
     Raises:
-        FlowError: Says why.
+        FlowError: The flow cannot be placed.
     """
     total, whole = 0, cut(flow, placement)
     check_groups(whole)

@@ -1,4 +1,4 @@
-"""Where workers come from: an own cluster, or an existing Dask scheduler."""
+"""Discovers workers in the embedded cluster, an external Dask cluster, or the mesh."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ if TYPE_CHECKING:
 
 
 class Cluster(Protocol):
-    """Finds workers, and starts them where they are our own.
+    """Discovers workers, and manages their processes if they are embedded.
 
     Attributes:
-        scheduler: Address of the Dask scheduler, empty before it is known.
-        dashboard: Address of its Dask dashboard; `PAGE` of the own one; empty when there is none.
-        problem: What keeps workers from being found, empty when nothing does.
+        scheduler: The Dask scheduler's address; empty until it is known.
+        dashboard: The Dask dashboard's address (`PAGE` if embedded); empty without one.
+        problem: Why workers cannot be discovered; empty if they can.
     """
 
     @property
@@ -47,40 +47,40 @@ class Cluster(Protocol):
         """See the class."""
 
     async def run(self, on_cards: OnCards) -> None:
-        """Start, then call with the cards of all workers again and again, until cancelled."""
+        """Start, then repeatedly call ``on_cards`` with all workers' cards, until canceled."""
 
     async def open_dashboard(self) -> str:
-        """Return below which address the dashboard of the own scheduler is.
+        """Return the base URL of the embedded scheduler's dashboard.
 
         Raises:
-            PlatformError: It has none, or is not our own.
+            PlatformError: The scheduler is external or has no dashboard.
         """
 
     def lost(self, card: WorkerCard) -> None:
-        """Hear that the link to a worker is lost."""
+        """Handle the loss of the link to a worker."""
 
     async def exit_code(self, card: WorkerCard) -> int | None:
-        """Return the exit code of a worker of our own that is lost; None if it is not known."""
+        """Return the exit code of a lost embedded worker; None if it is unknown."""
 
     def refused(self, card: WorkerCard, reason: str) -> None:
         """Have a worker log why the server refuses it."""
 
     def grow(self) -> None:
-        """Start one worker more, where they are our own."""
+        """Start another worker, if the cluster is embedded."""
 
     def end(self, card: WorkerCard) -> None:
-        """End a worker of our own that is empty."""
+        """Stop an empty embedded worker."""
 
     async def close(self) -> None:
-        """Stop what was started here."""
+        """Stop the processes that this object started."""
 
 
 class DaskCluster:
-    """A Dask cluster: the own one when ``embedded`` is given, else the one in the settings.
+    """A Dask cluster: ``embedded`` if that is given, otherwise the one in the settings.
 
     Attributes:
-        mesh: This server as a member of the mesh, while it runs and is one.
-        uplinks: Takes the connections that workers dial to the join port.
+        mesh: This server's mesh node, while it is a member.
+        uplinks: Accepts the connections that workers dial to the join port.
     """
 
     def __init__(
@@ -156,7 +156,7 @@ class DaskCluster:
 
     @asynccontextmanager
     async def _door(self) -> AsyncIterator[int]:
-        """Let new machines join while the block runs, when others reach this one; give the port."""
+        """Serve the enrollment endpoint if other machines can reach this one; yield its port."""
         trust, host, port = self._trust, self._settings.listen, self._settings.join_port
         is_asked_for = self._mesh_settings is not None and self._mesh_settings.mesh == "on"
         is_asked_for |= bool(self._settings.join_address)

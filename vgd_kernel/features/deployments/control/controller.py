@@ -1,4 +1,4 @@
-"""The controller: carries out what the placement machine decides, over links to the workers."""
+"""The controller, which executes the placement machine's decisions over links to workers."""
 
 from __future__ import annotations
 
@@ -78,32 +78,32 @@ if TYPE_CHECKING:
     from vgd_kernel.features.serving.registry import Registry
 
 LOOK_AGAIN_S = 2.0
-"""How often a worker is looked for that was out of reach when the server started."""
+"""The retry interval for a worker that was unreachable when the server started."""
 
 GROUP_SHOW_S = 0.2
-"""The changes of a group's devices are announced together: each announcement looks at them all."""
+"""Changes to a group's devices are batched, because each announcement scans all of them."""
 
 logger = logging.getLogger(__name__)
 
 
 class Controller:
-    """Drives the placement machine: one queue of events, effects carried out in order.
+    """Feeds a queue of events to the placement machine, and executes its effects in order.
 
     Attributes:
-        machine: The machine; read only for others.
-        links: Open links by the worker's address.
+        machine: The placement machine; read-only for other classes.
+        links: Open links, by worker address.
         uplinks: The connections that workers have dialed.
         types_of: Returns the node types of a revision.
         confine: Returns the entries of a revision under its policy, and the sandbox of its order.
-        backlogs: The messages that wait on the workers' disks.
-        give: Puts secrets into entries that go to a worker.
+        backlogs: The messages queued on the workers' disks.
+        give: Resolves the secrets in entries that are sent to a worker.
         bundling: Supplies workers with the Python environments of revisions.
-        models: The trained models that workers are sent with their flows.
+        models: The trained models that are sent to workers with their flows.
         tables: Merges the replicated tables of devices.
-        trust: Who this server is; without it only workers of this machine are used.
-        leading: Whether this server may give orders; one of several may only while it leads.
-        vitals: How the workers are, by address.
-        screen: Decides on a new link and may change its labels; it closes one that it refuses.
+        trust: This server's identity; without it, only local workers are used.
+        leading: Whether this server may give orders; in a group of servers, only the leader may.
+        vitals: The workers' health metrics, by address.
+        screen: Admits a new link and may change its labels; it closes a link that it rejects.
         labeled: Returns a card with the labels that were set on the server.
         on_link: Called with a worker's address and its new link, or None when that is lost.
         on_routes: Called with a worker's address and the HTTP routes of its replicas.
@@ -125,21 +125,21 @@ class Controller:
         exit_code: Callable[[WorkerCard], Awaitable[int | None]],
         on_refused: Callable[[WorkerCard, str], None],
     ) -> None:
-        """Prepare; `start` does the work.
+        """Create the controller without starting it.
 
         Args:
-            store: Where placements are written down.
+            store: Persists placements.
             catalogue: The deployments.
-            journals: Where the records of workers go.
-            silent_after_s: When a worker without a pulse is lost.
-            busy_limit_s: When a worker whose event loop is blocked is lost.
+            journals: Receives the workers' log records.
+            silent_after_s: A worker without a heartbeat for this long is lost.
+            busy_limit_s: A worker whose event loop is blocked for this long is lost.
             own_workers: Whether the server starts workers itself.
-            contexts: Context stores of the flows, and how often their state is kept.
-            on_frame: Called with the id of a copy and a live frame of it.
+            contexts: The flows' context stores, and how often their state is saved.
+            on_frame: Called with a replica's ID and one of its live frames.
             on_show: Called with a deployment's name when its phase may have changed.
             on_lost: Called with the card of a worker whose link is lost.
-            exit_code: Returns that of one of the server's own workers, if it is known.
-            on_refused: Called with the card of a worker that is refused, and the reason.
+            exit_code: Returns the exit code of an embedded worker, if it is known.
+            on_refused: Called with the card of a rejected worker, and the reason.
         """
         self.machine = PlacementMachine(own_workers=own_workers)
         self.links: dict[str, Link] = {}
@@ -192,7 +192,7 @@ class Controller:
         )
 
     async def start(self, found: Iterable[Known]) -> None:
-        """Take up the deployments of before and look whether their workers still run them."""
+        """Load the stored deployments, and check whether their workers still run them."""
         workers: dict[str, WorkerCard] = {}
         epochs: defaultdict[str, dict[str, int]] = defaultdict(dict)
         for copy in await asyncio.to_thread(self._store[CopyTable].all):
@@ -222,7 +222,7 @@ class Controller:
         self._tasks.spawn(self._settle(workers))
 
     async def _settle(self, workers: dict[str, WorkerCard]) -> None:
-        """Look for the workers that copies were started on last, given by the copies' ids."""
+        """Reconnect to each replica's last worker; ``workers`` is keyed by replica ID."""
         cards = {card.address: card for card in workers.values()}
         for card in cards.values():
             self._unreachable.reach(card)
@@ -234,7 +234,7 @@ class Controller:
             self._tasks.spawn(self._await_return(cards[address]))
         if away and await self.leading.leases_over():
             refused = {each.card.address for each in self.machine.rejected.values()}
-            for address in away - refused:  # one that refuses us may obey no lease of ours
+            for address in away - refused:  # one that rejects us may ignore our lease
                 self._tasks.spawn(self._expire_unless_busy(cards[address]))
 
     async def _expire_unless_busy(self, card: WorkerCard) -> None:
@@ -250,7 +250,7 @@ class Controller:
         return since_s is not None and time.monotonic() - since_s < self._busy_limit_s
 
     async def _is_away(self, card: WorkerCard) -> bool:
-        """Try to reach a worker; tell whether it may run though we cannot."""
+        """Try to reach a worker; return True if it is unreachable but may still be running."""
         await self._keep_link(card).wait()
         if card.address in self.links:
             return False
@@ -266,7 +266,7 @@ class Controller:
         return not ended
 
     async def _await_return(self, card: WorkerCard) -> None:
-        """Tell when a worker of before is there again, with what it runs, or has ended."""
+        """Wait until an unreachable worker reconnects or exits, then post `Expired`."""
         while await self._is_away(card):  # noqa: ASYNC110 - there is no event to wait for
             await asyncio.sleep(LOOK_AGAIN_S)
         self.post(Expired(card.address, NEVER_HEARD))
@@ -280,7 +280,7 @@ class Controller:
                 self._keep_link(card)
 
     def _keep_link(self, card: WorkerCard) -> asyncio.Event:
-        """Open a link unless one is open or opening; return what is set when that was tried."""
+        """Open a link unless one is open or opening; return an event set after the attempt."""
         if card.address not in self._kept:
             self._kept[card.address] = asyncio.Event()
             self._tasks.spawn(self._run_link(card, self._kept[card.address]))
@@ -309,7 +309,7 @@ class Controller:
             await self._use(link)
         except WorkerRefusedError as error:
             await self._reject(card, str(error))
-            if card.embedded:  # say one of before an upgrade: another takes its place
+            if card.embedded:  # for example, left over from an upgrade: replace it
                 self._on_lost(card)
         except WorkerBusyError:
             is_busy = True
@@ -329,7 +329,7 @@ class Controller:
 
     async def _reject(self, card: WorkerCard, reason: str) -> None:
         rejected = Rejected(card, reason)
-        if self.machine.rejected.get(card.name) != rejected:  # it is tried again and again
+        if self.machine.rejected.get(card.name) != rejected:  # report once, not on every retry
             logger.warning("%s", reason)
             if (device := self.uplinks.devices.get(card.address)) is not None:
                 device.report_refusal(reason)
@@ -338,7 +338,7 @@ class Controller:
             await self.post(rejected).wait()
 
     async def _use(self, link: Link) -> None:
-        """Follow a worker until its link is lost, and see to what it may still run."""
+        """Monitor a worker until its link is lost, then handle the replicas it may still run."""
         card, address, limit_s = link.card, link.card.address, self._busy_limit_s
         self.vitals[address] = Vitals(heard_s=time.monotonic(), packages=link.packages)
         free, hear = partial(self._free_on, address), partial(self._hear, address)
@@ -374,7 +374,7 @@ class Controller:
         has_stopped = link.has_shut_down and (bool(card.uplink) or card.can(RESTART))
         ended = code is not None or has_stopped or await has_ended(card)
         cause, lost_at = _cause(link, code), time.monotonic()
-        if link.has_shut_down and not card.embedded:  # the exit code of our own says more
+        if link.has_shut_down and not card.embedded:  # an embedded one has an exit code
             cause, active = "stopped", frozenset()
         if code is not None and cause == "crash":
             why = f"its process {describe_exit(code, explain_signal=True)}"
@@ -437,7 +437,7 @@ class Controller:
             self._on_frame(name, data["frame"])
 
     def post(self, event: ClusterEvent) -> asyncio.Event:
-        """Hand an event to the machine; what is returned is set when it was handled."""
+        """Queue an event for the machine; return an `asyncio.Event` set once it is handled."""
         handled = asyncio.Event()
         self._events.put_nowait((event, handled))
         return handled
@@ -508,11 +508,11 @@ class Controller:
         self.post(event)
 
     async def settled(self, name: str) -> None:
-        """Wait until a stop of a copy is carried out and its last state is kept."""
+        """Wait until a replica's pending stop has finished and its last state is saved."""
         await self._orders.settled(name)
 
     async def close(self) -> None:
-        """Close the links; the workers go on."""
+        """Close the links. The workers keep running."""
         await self._wirer.close()
         await self._tasks.close()
         await self.uplinks.close()
@@ -522,7 +522,7 @@ class Controller:
 
 
 def _is_successor(linked: WorkerCard, before: WorkerCard) -> bool:
-    """Tell whether a worker is back under another address, where no port can show its end."""
+    """Return whether a worker has returned at a new address, where no port shows its exit."""
     return bool(linked.uplink or before.uplink) and linked.wires_key == before.wires_key
 
 

@@ -1,4 +1,4 @@
-"""Talks to the running copies of deployments, as if each deployment were one run."""
+"""Routes requests to a deployment's replicas and merges their replies, as if it were one run."""
 
 from __future__ import annotations
 
@@ -28,18 +28,18 @@ from vgd_kernel.model.message import Message
 Json = dict[str, Any]
 
 DEVICE_ANSWER_S = 3.0
-"""One slow device does not hold up the status of its group for longer."""
+"""The longest that one slow device can delay its group's status."""
 
 logger = logging.getLogger(__name__)
 
 _GATHERED = frozenset({"graph.threads", "person.questions"}) | {
     f"calls.{verb}" for verb in ("again", "drop", "letters", "recent")
 }
-"""Questions whose answer is the lists of all copies; others of their subjects one copy knows."""
+"""Queries whose results are concatenated across replicas. One replica answers the others."""
 
 
 class Conversations:
-    """Finds the copy that a message, a question or a frame is for."""
+    """Routes messages and queries to the right replicas, and merges their live frames."""
 
     def __init__(self, catalogue: Catalogue, controller: Controller) -> None:
         self._catalogue = catalogue
@@ -48,16 +48,16 @@ class Conversations:
         self._turn = itertools.count()
 
     async def send(self, name: str, node: str, msg: Message, device: str = "") -> str:
-        """Hand a message to a node (id or name); of several copies each gets one in turn.
+        """Send a message to a node, choosing among its replicas round-robin.
 
         Args:
             name: The deployment.
-            node: Its id; its name will do while the deployment is one partition.
+            node: The node's ID, or its name if the deployment has a single partition.
             msg: The message.
-            device: Whose instance gets it. Without one, all connected devices of a group do.
+            device: The device to send it to; if empty, all connected devices of a group.
 
         Returns:
-            The id of the node.
+            The node's ID.
         """
         running = list(self._running(name, node).items())
         devices = {c.id: c.device for c in self._controller.machine.items[name].wanted()}
@@ -81,9 +81,9 @@ class Conversations:
         return sorted({card.name for card in cards if not card.can(capability)})
 
     async def ask(self, name: str, question: str, args: Mapping[str, Any]) -> Any:
-        """Ask the run of a deployment; one of several parts is found by the node or the value.
+        """Query a deployment. The ``node`` or ``ref`` argument selects the replica.
 
-        What is about no node is asked of all; the answer of the first one counts.
+        A query with neither goes to all replicas, and the first one's reply is returned.
         """
         copies = self._running(name, str(args.get("node") or ""))
         if question.startswith("trace."):
@@ -117,14 +117,14 @@ class Conversations:
                 return copy, await request
             try:
                 return copy, await asyncio.wait_for(request, DEVICE_ANSWER_S)
-            except (VgdError, TimeoutError):  # its last counters stand in
+            except (VgdError, TimeoutError):  # use its last counters
                 return copy, {}
 
         frames = await asyncio.gather(*map(status, links))
         return dict(self.frame(name, frames).get("nodes", {})) if frames else {}
 
     def frame(self, name: str, frames: Sequence[tuple[str, Json]]) -> Json:
-        """Return live frames, each with the id of its copy, as one of the whole deployment."""
+        """Merge (replica ID, live frame) pairs into one frame for the deployment."""
         if self._is_single(name):
             return frames[-1][1]
         merger = self._mergers[name]
@@ -132,7 +132,7 @@ class Conversations:
         return merger.frames(frames, self._catalogue.get(name).homes)
 
     async def watch(self, name: str, *, on: bool) -> None:
-        """Have the workers send live frames, or no more."""
+        """Turn the workers' live frames on or off."""
 
         async def tell(copy: str, link: Link) -> None:
             try:
@@ -143,7 +143,7 @@ class Conversations:
         await asyncio.gather(*itertools.starmap(tell, self._links(name).items()))
 
     def forget(self, name: str) -> None:
-        """Drop what is known of a deployment that was removed."""
+        """Drop the state of a removed deployment."""
         self._mergers.pop(name, None)
 
     def _is_single(self, name: str) -> bool:
@@ -163,7 +163,7 @@ class Conversations:
         }
 
     def _running(self, name: str, node: str = "") -> dict[str, Link]:
-        """Return the running copies, of one node's partitions when it is given.
+        """Return the running replicas, limited to the partitions of ``node`` if it is given.
 
         Raises:
             DeploymentStateError: There is none.
@@ -194,7 +194,7 @@ async def _ask_tracers(copies: Mapping[str, Link], question: str, args: Json) ->
 
 
 async def _ask_owners(copies: Mapping[str, Link], question: str, args: Json) -> Any:
-    """Return the lists of all copies as one, or the answer of the copy that has what is meant."""
+    """Return all replicas' lists concatenated, or the reply of the replica that owns the item."""
     rows: list[Any] = []
     refusals: list[VgdError] = []
     for copy, link in copies.items():
@@ -206,7 +206,7 @@ async def _ask_owners(copies: Mapping[str, Link], question: str, args: Json) -> 
         if question not in _GATHERED:
             return answer
         rows += answer
-    if refusals:  # those that do not have it say "no …"; the reason of the one that does counts
+    if refusals:  # non-owners reply "no …", so prefer the owner's error
         raise min(refusals, key=lambda error: str(error).lower().startswith("no "))
     return rows
 

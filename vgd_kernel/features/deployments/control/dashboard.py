@@ -1,8 +1,8 @@
-"""Dask's dashboard of a scheduler in this process, loaded when somebody looks at it.
+"""The embedded scheduler's Dask dashboard, loaded on first use.
 
-It needs bokeh (the extra ``dashboard``), a second to load and 20 MB; the scheduler's HTTP server
-gets its pages then. That server listens on this machine alone and knows no users, so the Jupyter
-server hands the pages on to who may see the workers.
+It needs bokeh (the ``dashboard`` extra), a second to load, and 20 MB. Its pages are added to the
+scheduler's HTTP server, which listens only on loopback and has no authentication, so the Jupyter
+server proxies them for users who may see the workers.
 """
 
 from __future__ import annotations
@@ -16,16 +16,16 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.http import LOOPBACK
 
 PAGE = "dashboard/status"
-"""Where the Jupyter server has the first page, below its API."""
+"""The path of the first page, relative to the Jupyter server's API."""
 
 
 def has_bokeh() -> bool:
-    """Tell whether there can be a dashboard; does not import anything."""
+    """Return whether bokeh is installed, without importing it."""
     return find_spec("bokeh") is not None
 
 
 class Dashboard:
-    """The pages of one scheduler."""
+    """The dashboard of a `distributed.Scheduler` that was started without one."""
 
     def __init__(self, scheduler: Any) -> None:
         self._scheduler = scheduler
@@ -33,7 +33,7 @@ class Dashboard:
         self._open = False
 
     async def open(self) -> str:
-        """Return the address below which the pages are, with a slash at its end.
+        """Return the dashboard's base URL, with a trailing slash.
 
         Raises:
             PlatformError: bokeh is missing, or too old for Dask.
@@ -55,7 +55,7 @@ class Dashboard:
                 "machine. Run: pip install 'visualgriddev[dashboard]'"
             ) from None
         scheduler = self._scheduler
-        origin = f"{LOOPBACK}:{scheduler.http_server.port}"  # Dask's default are all web sites
+        origin = f"{LOOPBACK}:{scheduler.http_server.port}"  # Dask allows all origins by default
         setting = "distributed.scheduler.dashboard.bokeh-application.allow_websocket_origin"
         with dask.config.set({setting: [origin]}):
             connect(scheduler.http_application, scheduler.http_server, scheduler, prefix="")
@@ -64,5 +64,5 @@ class Dashboard:
 def _import_pages() -> Any:
     from distributed.dashboard.scheduler import connect
 
-    logging.getLogger("bokeh").setLevel(logging.ERROR)  # it tells of each page that is opened
+    logging.getLogger("bokeh").setLevel(logging.ERROR)  # it logs every page view
     return connect

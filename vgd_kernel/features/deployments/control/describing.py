@@ -1,4 +1,4 @@
-"""Deployments and workers as JSON objects, as ``openapi.yaml`` describes them."""
+"""Serializes deployments and workers to the JSON objects of ``openapi.yaml``."""
 
 from __future__ import annotations
 
@@ -137,7 +137,7 @@ def _partition(copy: Copy, machine: PlacementMachine, vitals: Mapping[str, Vital
 
 
 def describe_worker(card: WorkerCard, machine: PlacementMachine, vitals: Vitals) -> Json:
-    """Return a worker with what runs there."""
+    """Return a worker with its replicas."""
     return {
         "name": card.name,
         "address": card.address,
@@ -160,7 +160,7 @@ def describe_worker(card: WorkerCard, machine: PlacementMachine, vitals: Vitals)
 
 
 def state_frame(described: Json) -> Json:
-    """Return what canvases are told of a deployment, of its JSON object."""
+    """Return the state frame for canvases, given a deployment's JSON object."""
     running = described["state"] == "running"
     message = described["condition"]["reason"] or (
         f"running on {described['worker']}" if running else described["state"]
@@ -177,7 +177,7 @@ def state_frame(described: Json) -> Json:
 
 
 def _reason(condition: Json, reason: str) -> str:
-    """Return the ``reason`` beside ``state``: programs that know no condition read it, too."""
+    """Return the top-level ``reason``, for clients that do not read ``condition``."""
     is_news = condition["state"] in ("degraded", "busy") or BUILDING in condition["reason"]
     return str(condition["reason"]) if is_news else reason
 

@@ -1,7 +1,7 @@
-"""The own cluster of a server: a Dask scheduler in this process, workers as processes.
+"""The server's embedded cluster: an in-process Dask scheduler, and worker subprocesses.
 
-The port of the scheduler and the process ids of the workers are kept in the state folder, so
-that a server that comes back finds both again.
+The scheduler's port and the workers' process IDs are saved in the state folder, so that a restarted
+server finds both again.
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
 
 STOP_LIMIT_S = 8.0
-"""Workers that do not end within this time after SIGTERM are killed."""
+"""Workers that do not exit within this time after SIGTERM are killed."""
 
 START_LIMIT_S = 10.0
-"""Who asks for the scheduler's dashboard waits so long for the scheduler."""
+"""How long a request for the dashboard waits for the scheduler to start."""
 
 SHORT_LIFE_S = 5.0
-"""A worker that lived shorter is started again with a growing pause, at most `LONGEST_PAUSE_S`;
-but at once when it was ready and was killed, which says nothing against the next one."""
+"""A worker that exits sooner restarts with a backoff of up to `LONGEST_PAUSE_S`. One that was
+killed after it became ready restarts immediately, because its startup worked."""
 
 LONGEST_PAUSE_S = 30.0
 
@@ -55,7 +55,7 @@ EXIT_LIMIT_S = 0.25
 """How long to wait for the exit code of a worker that has ended."""
 
 MAX_LOG_BYTES = 5_000_000
-"""A worker's log that is longer is begun anew at the worker's start."""
+"""A worker's log is truncated at startup if it is larger than this."""
 
 logger = logging.getLogger(__name__)
 
@@ -76,14 +76,14 @@ class EmbeddedCluster:
         *,
         trust: Trust | None = None,
     ) -> None:
-        """Prepare; `start` does the work.
+        """Create the cluster without starting it.
 
         Args:
-            settings: How many workers, their orphan time-out, and where to listen.
-            folder: State folder, for ports, process ids and logs.
-            command: What starts a worker; options are appended.
-            work_dir: Working directory of the workers.
-            trust: Makes all connections TLS; needed for other machines.
+            settings: The number of workers, their orphan timeout, and the listen address.
+            folder: The state folder, for ports, process IDs and logs.
+            command: The command that starts a worker; options are appended.
+            work_dir: The workers' working directory.
+            trust: Enables TLS on all connections; required for other machines.
         """
         self._settings = settings
         self._folder = folder
@@ -95,7 +95,7 @@ class EmbeddedCluster:
         self._dashboard: Dashboard | None = None
         self._tasks = TaskSet("embedded cluster")
         self._closing = asyncio.Event()
-        self._may_spawn = asyncio.Event()  # the scheduler is there, or we close
+        self._may_spawn = asyncio.Event()  # set when the scheduler is up, or on close
         self._pids: dict[str, int] = {}
         self._children: dict[str, list[Process]] = {}  # by name: the last one and its successor
         self._names: set[str] = set()  # of the workers that are to run
@@ -122,7 +122,7 @@ class EmbeddedCluster:
             )
         known = read_json_object(self._folder / "workers.json")
         wanted = [_name(number) for number in range(1, self._usual() + 1)]
-        for name in dict.fromkeys((*wanted, *known)):  # first, so that `close` ends them
+        for name in dict.fromkeys((*wanted, *known)):  # first, so that `close` stops them
             process = self._still_running(name, known.get(name))
             if process is not None:
                 self._note(name, process)
@@ -136,7 +136,7 @@ class EmbeddedCluster:
         return str(self._scheduler.address)
 
     async def open_dashboard(self) -> str:
-        """Return below which address the scheduler's dashboard is; see `Dashboard.open`."""
+        """Return the dashboard's base URL; see `Dashboard.open`."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(START_LIMIT_S):
                 await self._may_spawn.wait()
@@ -145,7 +145,7 @@ class EmbeddedCluster:
         return await self._dashboard.open()
 
     def limit(self, most: int | None) -> None:
-        """Have at most so many workers; the flows of those that end start on the others."""
+        """Cap the number of workers. The flows of surplus workers move to the others."""
         is_new, self._most = most != self._most, most
         if is_new and self._may_spawn.is_set() and not self._closing.is_set():
             self._end_surplus()
@@ -163,14 +163,14 @@ class EmbeddedCluster:
                 send_signal(self._pids[name], signal.SIGTERM)
 
     def grow(self) -> None:
-        """Have one worker more, unless that is over the limit."""
+        """Add a worker, unless that would exceed the limit."""
         if self._most is not None and len(self._names) >= self._most:
             return
         free = (name for name in map(_name, itertools.count(1)) if name not in self._names)
         self._begin(next(free), None)
 
     def end(self, card: WorkerCard) -> None:
-        """Have one worker less: one that is empty."""
+        """Stop an empty worker without replacing it."""
         self._names.discard(card.name)
         send_signal(card.pid, signal.SIGTERM)
 
@@ -191,7 +191,7 @@ class EmbeddedCluster:
                 port=candidate,
                 **options,
                 worker_ttl=self._worker_ttl_s(),
-                dashboard=False,  # until somebody looks
+                dashboard=False,  # loaded on first use
                 # its HTTP server cannot be turned off, and would take port 8787 of all interfaces
                 dashboard_address=f"{LOOPBACK}:0",
             )
@@ -219,7 +219,7 @@ class EmbeddedCluster:
         return least_s if own_s and own_s < least_s else None
 
     async def _keep(self, name: str, process: psutil.Process | None) -> None:
-        """Keep one worker running until we close; a process of before is taken over."""
+        """Keep one worker running until `close`, starting with ``process`` if one survived."""
         short_lives, is_replacement = 0, False
         while process is not None or (name in self._names and not self._closing.is_set()):
             began, was_killed = time.monotonic(), False
@@ -248,22 +248,20 @@ class EmbeddedCluster:
         return f"worker {name} keeps exiting as it starts ({cause or 'no message'}). See {log}"
 
     async def _live(self, name: str, *, is_replacement: bool) -> bool:
-        """Run a worker until it ends; tell whether it was killed when it was ready."""
+        """Run a worker until it exits; return whether it was killed after becoming ready."""
         self._attempts[name] += 1
         child = await self._spawn(name)
         self._children[name] = [*self._children.get(name, [])[-1:], child]
         with contextlib.suppress(psutil.NoSuchProcess):
             self._note(name, psutil.Process(child.pid))
-        if (
-            self._closing.is_set() or name not in self._names
-        ):  # that came while it was being started
+        if self._closing.is_set() or name not in self._names:  # removed while it was starting
             child.popen.terminate()
 
         async def greet() -> None:
             card = await await_card(self._scratch, name, child.pid)
             del self._attempts[name]
             self._failures.pop(name, None)
-            if is_replacement:  # flows may wait for it; a first one is listed with its Dask half
+            if is_replacement:  # flows may be waiting; initial workers are found via Dask
                 self.on_ready(card)
 
         greeting = self._tasks.spawn(greet())
@@ -276,7 +274,7 @@ class EmbeddedCluster:
         return was_ready and code == -KILL
 
     async def _end_of(self, process: psutil.Process) -> None:
-        """Wait for a process that is not our child, so that nobody tells us when it ends."""
+        """Poll for the exit of a process that is not our child."""
         while runs(process):  # noqa: ASYNC110 - there is no event to wait for
             await asyncio.sleep(self._settings.look_every_s)
 
@@ -311,7 +309,7 @@ class EmbeddedCluster:
         return path.open("wb" if longer else "ab")
 
     def lost(self, card: WorkerCard) -> None:
-        """End a worker that the server has lost but that may still be there, say frozen."""
+        """Kill a lost worker, whose process may still exist, for example if it is frozen."""
         if not card.uplink and card.pid in self._pids.values():
             send_signal(card.pid, KILL)
 
@@ -352,10 +350,10 @@ class EmbeddedCluster:
         self._write("workers.json", known)
 
     def _still_running(self, name: str, pid: Any) -> psutil.Process | None:
-        """Return a worker of before, None when it has ended (its id may be another's by now).
+        """Return a previous server's worker, or None if it has exited or its PID was reused.
 
-        Its command line says that it is ours; start times do not, since Linux derives them from
-        a boot time that moves with the clock.
+        The command line identifies it. Start times cannot, because Linux derives them from a boot
+        time that moves with the clock.
         """
         try:
             process = psutil.Process(int(pid))

@@ -13,17 +13,17 @@ from vgd_kernel.services.cluster.card import RESTART, WorkerCard
 from vgd_kernel.system.process import runs
 
 REFUSAL_LIMIT_S = 1.0
-"""A machine that is there refuses a connection to a closed port at once."""
+"""A reachable machine refuses a connection to a closed port immediately."""
 
 GRACE_S = 0.5
-"""A worker of this machine that is about to end may do so by itself."""
+"""Time for a local worker to exit by itself before it is killed."""
 
 
 async def has_ended(card: WorkerCard, *, spare: bool = False) -> bool:
-    """Return whether a worker that is lost runs no more; False when that cannot be known.
+    """Return whether a lost worker has exited; False if that cannot be determined.
 
-    On this machine it is ended, unless it is to be spared. On another one nobody listens on the
-    port of a process that has ended, and its system says so.
+    A local worker is killed unless ``spare`` is set. A remote worker has exited if its machine
+    refuses connections to its port.
     """
     if card.uplink:
         return False
@@ -47,14 +47,14 @@ async def _refuses(card: WorkerCard) -> bool:
 
 
 def _end(pid: int, *, spare: bool) -> bool:
-    """Kill a worker of this machine and wait for its end."""
+    """Kill a local worker and wait for it to exit."""
     if pid == os.getpid():
         return True  # it runs in this process, and has closed its connections by itself
     try:
         process = psutil.Process(pid)
         command = process.cmdline()
         if "worker" not in command or not any("vgd" in part for part in command):
-            return True  # its id is another's by now
+            return True  # its PID was reused
         if spare:
             return not runs(process)
         if not _ends_within(process, GRACE_S):
@@ -67,7 +67,7 @@ def _end(pid: int, *, spare: bool) -> bool:
 
 
 def _ends_within(process: psutil.Process, limit_s: float) -> bool:
-    """Wait for the end of a process; its exit code is left to its parent, which may be us."""
+    """Wait for a process to exit without reaping it, because we may be its parent."""
     deadline = time.monotonic() + limit_s
     while runs(process):
         if time.monotonic() > deadline:

@@ -20,7 +20,11 @@ STOPS_LATER = "the device is offline and keeps running the flow until it reconne
 
 
 def enroll(item: Item, card: WorkerCard) -> Iterator[Record]:
-    """Make a device known to a deployment that it matches, or note that its card has changed."""
+    """Add a device to a deployment that it matches, or record that its card has changed.
+
+    An instance is a replica that belongs to one device and never moves. So an event about a device
+    affects only that device's instances, and costs the same in a group of any size.
+    """
     device = item.devices.get(card.name)
     if device is None and not any(card.matches(p.placement.labels) for p in item.group_parts):
         return

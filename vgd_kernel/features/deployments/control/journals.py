@@ -1,4 +1,4 @@
-"""Journals in memory: bounded, numbered, awaitable; written to the store in batches."""
+"""Bounded in-memory journals of deployments' logs and debug messages, saved in batches."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from vgd_kernel.services.store import Store
 from vgd_kernel.services.telemetry.logs import log_deployment_line
 
 WRITE_EVERY_S = 0.5
-"""Records of half a second go into one transaction. A server that is killed in between reads
-them again from the worker, which keeps them too."""
+"""The batch interval. A server that is killed before a write rereads the records from the worker,
+which also buffers them."""
 
 
 class Journal:
-    """The last records of one deployment.
+    """The most recent records of one deployment.
 
     Attributes:
-        cursor: How far it has come.
+        cursor: The last sequence numbers, overall and per replica.
     """
 
     def __init__(
@@ -44,7 +44,7 @@ class Journal:
         self._grown = asyncio.Event()
 
     def take_up(self, copy: str, epoch: int, batch: list[Mapping[str, Any]]) -> None:
-        """Add records of a copy; what is known already or of an older epoch is left out."""
+        """Add a replica's records, skipping duplicates and those of an older epoch."""
         last_epoch, last_seq = self.seen(copy)
         if epoch < last_epoch:
             return
@@ -60,7 +60,7 @@ class Journal:
         return self.cursor.sources.get(copy, (0, 0))
 
     def note(self, text: str, *, level: LogLevel = "info") -> None:
-        """Add a line of the platform's own."""
+        """Add a log line from the platform."""
         self._add([("log", "", LogRecord(level, "", text, "", time.time()).to_json())])
 
     def _add(self, items: list[tuple[str, str, dict[str, Any]]]) -> None:
@@ -77,7 +77,7 @@ class Journal:
         self._on_change()
 
     def read(self, kind: str, *, after: int = 0, node: str = "") -> list[Record]:
-        """Return the kept records of a kind after a number, oldest first."""
+        """Return the records of a kind after a sequence number, oldest first."""
         return [
             record
             for record in self._records
@@ -102,7 +102,7 @@ class Journal:
             return []
 
     def take_unwritten(self) -> list[Record]:
-        """Return what the store has not got yet, and forget that it has not."""
+        """Return the unsaved records, and mark them as saved."""
         records = list(self._unwritten)
         self._unwritten.clear()
         return records
@@ -137,14 +137,14 @@ class JournalBook:
         self._journals.pop(name, None)
 
     async def run(self) -> None:
-        """Write what is new, in batches, until cancelled."""
+        """Save new records in batches, until canceled."""
         while True:
             await self._changed.wait()
             await asyncio.sleep(WRITE_EVERY_S)
             await self.write()
 
     async def write(self) -> None:
-        """Write what is new."""
+        """Save the new records now."""
         self._changed.clear()
         for name, journal in tuple(self._journals.items()):
             records, cursor = journal.take_unwritten(), journal.cursor

@@ -1,8 +1,8 @@
-"""The right of a server to give orders to workers; a single server always has it.
+"""Leadership: a server's right to give orders to workers. A single server always has it.
 
-One of several has it while its term is held (`features/servers/term`). When that lapses it renews
-no worker's lease and sends no order. So the next leader knows that what must run once stands still
-on every worker that it cannot reach, one lease after its own term began.
+In a group of servers, one has it while it holds the term (`features/servers/term`). Once the term
+lapses, that server renews no lease and sends no order. So one lease after its own term began, the
+next leader knows that single-instance replicas are paused on every worker it cannot reach.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.tasks import cancel_and_wait
 
 LOOK_S = 0.1
-"""How soon a term that has lapsed is noticed; well within the margin of a worker's lease."""
+"""The polling interval for a lapsed term; well within the margin of a worker's lease."""
 
 ENDING_S = STOP_GRACE_S + 3.0
-"""Time for a deposed leader to end the runs of its jobs."""
+"""Time for a deposed leader to stop its job runs."""
 
 T = TypeVar("T")
 
@@ -33,7 +33,7 @@ logger = logging.getLogger(__name__)
 
 
 class Lead(Protocol):
-    """A term: its number, when those before it had lapsed (`boot_clock`), whether it is held."""
+    """A leadership term; ``began_s`` is the `boot_clock` time when earlier terms had lapsed."""
 
     number: int
     began_s: float
@@ -44,10 +44,11 @@ class Lead(Protocol):
 
 
 class Leading:
-    """Lets the controller act only while it may. All calls on one loop.
+    """Lets the controller act only while this server is the leader. Use it on one loop.
 
     Attributes:
-        cluster_id: Workers hear it, and keep to its members in the mesh; empty without a mesh.
+        cluster_id: Sent to workers, which then ignore other clusters in the mesh; empty without
+            one.
         join_addresses: Returns the public addresses of the servers that have one.
     """
 
@@ -60,11 +61,11 @@ class Leading:
         self._changed = asyncio.Event()
 
     def follow(self, lead: Lead | None, schedulers: Callable[[], list[str]] = list) -> None:
-        """Act by a term from now on; by none as a single server.
+        """Follow a term from now on.
 
         Args:
-            lead: The term.
-            schedulers: Returns the Dask schedulers of all servers, the own one first.
+            lead: The term; None for a single server.
+            schedulers: Returns the Dask schedulers of all servers, this server's first.
         """
         self._lead, self._schedulers = lead, schedulers
         self._was_one_of_several = True
@@ -76,7 +77,7 @@ class Leading:
         return self._lead is None or self._lead.is_held
 
     async def run(self) -> None:
-        """Notice changes, until cancelled."""
+        """Poll for changes, until canceled."""
         seen = None
         while True:
             if self._lead is None:
@@ -92,7 +93,7 @@ class Leading:
             await asyncio.sleep(LOOK_S)
 
     async def deposed(self) -> None:
-        """Wait until the term has been lapsed for a whole lease; never with a single server."""
+        """Wait until the term has been lapsed for a full lease; forever on a single server."""
         held_s = boot_clock()
         while self.is_held or boot_clock() < held_s + LEASE_S:
             if self._lead is None:
@@ -102,13 +103,13 @@ class Leading:
             await asyncio.sleep(LOOK_S)
 
     def handover_s(self) -> float:
-        """Return how long an earlier leader may still be ending its work; see `deposed`."""
+        """Return how long an earlier leader may still be stopping its work; see `deposed`."""
         if self._lead is None:
             return 0.0
         return max(0.0, self._lead.began_s + LEASE_S + ENDING_S - boot_clock())
 
     async def write(self, transaction: Callable[..., T], *arguments: Any) -> T:
-        """Write to the store in a thread; what fails for want of a majority waits for one."""
+        """Write to the store in a thread. A write that fails without a quorum waits for one."""
         while True:
             await self.held()
             try:
@@ -129,7 +130,7 @@ class Leading:
                 await cancel_and_wait(beating, ignore_errors=True)
 
     async def leases_over(self, lease_s: float = LEASE_S) -> bool:
-        """Wait until no lease can run that an earlier leader gave; False with a single server."""
+        """Wait until the leases of earlier leaders have expired; False on a single server."""
         if self._lead is None:
             return False
         await asyncio.sleep(self._lead.began_s + lease_s + 2 * LEASE_CHECK_S - boot_clock())

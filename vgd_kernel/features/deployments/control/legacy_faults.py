@@ -1,8 +1,8 @@
-"""The faults of flows on a worker of release 0.2.0, which does not report any.
+"""Infers the faults of flows on a 0.2.0 worker, which does not report any.
 
-Such a worker names the nodes that it left out, and shows counters and statuses on request. So the
-server asks for these and judges the built-in sources itself. What shows in neither, such as a
-failed On Start, goes unnoticed.
+Such a worker lists the nodes that it skipped, and returns counters and statuses on request. The
+server polls these and evaluates the built-in sources itself. A fault that shows in neither, such as
+a failed On Start, goes unnoticed.
 """
 
 from __future__ import annotations
@@ -38,13 +38,13 @@ _SOURCES = frozenset(
 )
 
 _UNCHECKED = Fault("", "", "", "starting", "The server has not checked its sources yet")
-"""Stands for the sources between the start and the first look."""
+"""The placeholder fault between a replica's start and the first poll."""
 
 logger = logging.getLogger(__name__)
 
 
 def with_faults(report: Json) -> Json:
-    """Return what a worker says of a replica, with ``faults`` if it is too old to name them."""
+    """Return a worker's report on a replica, adding ``faults`` if the worker is too old."""
     if "faults" in report:
         return report
     faults = (*left_out(report.get("problems", ())), _UNCHECKED)
@@ -78,12 +78,12 @@ def judge(sources: Iterable[Json], nodes: Json, *, is_new: bool) -> Iterator[Fau
 
 
 async def watch_legacy(link: Link, controller: Controller, store: Store) -> None:
-    """Report the faults of the replicas on a worker, again and again, until canceled."""
+    """Poll and report the faults of the replicas on a worker, until canceled."""
     known: dict[tuple[str, int], tuple[float, list[Json]]] = {}
 
     async def look(copy: Copy) -> None:
         key = copy.id, copy.epoch
-        if key not in known:  # the first look waits a turn: some sources fail a moment later
+        if key not in known:  # skip the first poll: some sources fail a moment later
             name = deployment_of(copy.id)
             revision = await asyncio.to_thread(store[DeploymentTable].revision, name, copy.runs)
             flow = revision.flow if revision is not None else ()

@@ -1,42 +1,42 @@
-"""The placement machine: decides what runs where. No I/O, no clock.
+"""The placement state machine, which decides where each replica runs. No I/O, no clock.
 
-A deployment runs as copies (see `vgd_kernel.features.deployments.copies`), each in one phase:
+Each replica (see `vgd_kernel.features.deployments.copies`) is in one phase:
 
     stopped   not wanted                     -> settling | waiting | starting   when wanted
-    settling  wanted; the server has just come and looks for workers that still run it
+    settling  wanted; the server has just started and is looking for a worker that still runs it
                                              -> running      a worker that runs it has joined
                                              -> starting | waiting   `Settled`
-    waiting   wanted; no worker fits         -> starting     one that fits has joined
+    waiting   wanted; no worker fits         -> starting     a suitable worker has joined
                                              -> running      the worker that ran it is back
-    missing   its worker is out of reach and may still run it, and it must run once
+    missing   single-instance; its worker is unreachable and may still run it
                                              -> running      that worker is back
-                                             -> starting | waiting   `Expired`: not there any more
+                                             -> starting | waiting   `Expired`
     starting  ordered on a worker            -> running | failed | (worker lost) starting | waiting
     running   a worker runs it               -> starting | waiting   the worker is lost or drained,
                                                                      or `Restart`
                                              -> updating     a new revision is wanted
-    updating  its worker runs it and is to take another revision, in place
-                                             -> running   that revision, or the old one when the
-                                                          new one cannot be taken
+    updating  its worker is applying another revision in place
+                                             -> running   that revision, or the old one if the
+                                                          new one cannot be applied
                                              -> failed | (worker lost) starting | waiting
-    failed    cannot be started, or keeps ending its workers (`deployments.control.suspects`); a new
-              revision or a start by the user is needed
+    failed    cannot start, or keeps crashing workers (`deployments.control.suspects`); it needs
+              a new revision or a start by the user
 
-Rules: a copy has an epoch that grows with every start, so that what a worker still runs from
-before is known to be stale and is stopped. `Place` is carried out (written down) before `StartOn`
-(see STYLE 4: effects are carried out in order). `deployments.planner` chooses the
-workers. A copy on a worker that is drained goes on there until another one fits.
+A replica's epoch grows with every start, so that an earlier run is recognized as stale and stopped.
+`Place` is persisted before `StartOn` (STYLE 4: effects are executed in order).
+`deployments.planner` chooses the workers. A replica on a draining worker keeps running there until
+another one fits.
 
-Of a worker that is lost it is told whether its process has ended. If that is not known, a copy that
-is the only one of its partition is started elsewhere when the worker's lease has run out (see
-`deployments.lease`), so that it never runs twice; others are replaced at once. A
-server that starts while a worker is out of reach does not know of any lease: the server before may
-have freed it when it ended. So what must run once waits until that worker is back or is known to
-have ended, as a pod of a Kubernetes StatefulSet does, or until a person stops and starts it.
+A `Lost` event says whether the worker's process has exited. If that is unknown, a partition's only
+replica starts elsewhere after the worker's lease expires (see `deployments.lease`), so that it
+never runs twice; other replicas are replaced immediately. A server that starts while a worker is
+unreachable knows of no lease, because the previous server may have released it on shutdown. Like a
+pod of a Kubernetes StatefulSet, a single-instance replica then waits until that worker returns or
+is known to have exited, or until a user stops and starts the deployment.
 
-That is the rule ``once``; a placement may choose another (`deployments.control.pinning`). A
-copy that is pinned stays missing until its own worker is back, under whichever address.
-The instances of a group are always pinned (`deployments.control.instances`).
+That is the rule ``once``; a placement may choose another (`deployments.control.pinning`). A pinned
+replica stays missing until its worker returns, at any address. The instances of a group are always
+pinned.
 """
 
 from __future__ import annotations
@@ -103,25 +103,25 @@ from vgd_kernel.model.placement import WhenAlone
 from vgd_kernel.services.cluster.card import WorkerCard
 
 LOSSES_ALLOWED = 5
-"""A replica fails when it has ended so many workers within `LOSSES_WITHIN_S`, or within `MEMORY_S`
+"""A replica fails after crashing this many workers within `LOSSES_WITHIN_S`, or within `MEMORY_S`
 if it takes other deployments down. systemd stops after 5 starts in 10 s by default."""
 
 LOSSES_WITHIN_S = 60.0
 
 
 class PlacementMachine:
-    """Turns events into effects.
+    """Turns cluster events into effects.
 
     Attributes:
         items: Deployments by name.
         workers: Workers with an open link, by address.
-        draining: Addresses of those that are to be emptied.
-        rejected: Workers that are there and cannot be used, by name.
-        busy: Why workers do not answer although they run, by address.
+        draining: The addresses of draining workers.
+        rejected: Workers that are present but unusable, by name.
+        busy: Why running workers are not responding, by address.
     """
 
     def __init__(self, *, own_workers: bool = False) -> None:
-        """Know nothing yet; ``own_workers``: the server starts some, and keeps them running."""
+        """``own_workers`` is True if the server starts and supervises embedded workers."""
         self._own_workers = own_workers
         self.items: dict[str, Item] = {}
         self.workers: dict[str, WorkerCard] = {}
@@ -136,12 +136,12 @@ class PlacementMachine:
         self._short_of_resources: set[str] = set()  # ids of instances
 
     def copy(self, id: str) -> Copy | None:
-        """Return a copy, None when there is none."""
+        """Return the replica with an ID, or None."""
         item = self.items.get(deployment_of(id))
         return item.copies.get(id) if item is not None else None
 
     def copies_on(self, address: str) -> Iterator[Copy]:
-        """Yield the copies that a worker has, or was told to have."""
+        """Yield the replicas that are assigned to a worker."""
         card = self.workers.get(address)
         for item in self.items.values():
             yield from (copy for copy in item.planned if copy.address == address)
@@ -154,7 +154,7 @@ class PlacementMachine:
         return self.workers[addresses[0]] if addresses else None
 
     def _tend(self, item: Item, device: Device, kind: DeployKind = "nodes") -> Iterator[Effect]:
-        """Bring the instances of one device in line with their deployment."""
+        """Reconcile one device's instances with their deployment."""
         card = self.worker_named(device.card.name)
         for copy in device.instances.values():
             before = copy.phase, copy.reason
@@ -199,7 +199,7 @@ class PlacementMachine:
             yield from self._tend(item, device, kind)
 
     def _use_freed(self) -> list[Effect]:
-        """Start what has waited for the resources that a deployment has given up."""
+        """Start the replicas that were waiting for resources that have been released."""
         ids, self._short_of_resources = sorted(self._short_of_resources), set()
         devices = [copy.device for copy in map(self.copy, ids) if copy is not None]
         return [*(e for name in devices for e in self._tend_device(name)), *self._place_waiting()]
@@ -242,7 +242,7 @@ class PlacementMachine:
         return card, copies
 
     def _stop(self, copies: Iterable[Copy]) -> list[Effect]:
-        """Have copies stopped for good."""
+        """Stop replicas without rescheduling them."""
         effects: list[Effect] = []
         for copy in copies:
             effects += self._take_away(copy)
@@ -270,7 +270,7 @@ class PlacementMachine:
         return [*self._take_away(copy), *self._start(item, copy, place)]
 
     def _place_waiting(self) -> list[Effect]:
-        """Look for places for all copies that have none, or that are to leave theirs."""
+        """Place all replicas that are unplaced or on a draining worker."""
         waiting = [
             item
             for item in self.items.values()
@@ -286,7 +286,7 @@ class PlacementMachine:
         return [effect for items in batches if items for effect in self._arrange(items)]
 
     def _with_isolation(self, ask: Ask) -> Ask:
-        """Keep a replica that waits for a worker of its own away from all other workers."""
+        """Make a replica that is waiting for a dedicated worker avoid all shared ones."""
         if not self._suspects.is_waiting(ask.id):
             return ask
         group = self._suspects.group(ask.id)
@@ -299,7 +299,7 @@ class PlacementMachine:
         return replace(ask, avoid=shared)
 
     def _arrange(self, items: list[Item], kind: DeployKind = "nodes") -> list[Effect]:
-        """Give the copies of deployments the places and revisions that they are to have."""
+        """Reconcile the workers and revisions of these deployments' replicas."""
         if not self._settled:
             return [effect for item in items for effect in self._hold(item)]
         present = {copy.id: copy.address for item in items for copy in item.planned if copy.address}
@@ -343,14 +343,14 @@ class PlacementMachine:
             yield Show(item.name, item.about(copy, reason) if self._settled else "")
 
     def _stay(self, item: Item, copy: Copy, why: str) -> Iterator[Effect]:
-        """Say why a copy does not leave a worker that is to be emptied."""
+        """Report why a replica stays on a draining worker."""
         reason = f"it stays on {self.workers[copy.address].name}, which is being drained: {why}"
         if copy.reason != reason:
             copy.reason = reason
             yield Show(item.name, item.about(copy, reason))
 
     def _seats(self, items: Iterable[Item]) -> list[Seat]:
-        """Return the workers with what the copies of other deployments leave free."""
+        """Return the workers with the capacity that other deployments leave free."""
         asking = {item.name for item in items}
         others = [
             copy
@@ -409,11 +409,11 @@ class PlacementMachine:
         ]
 
     def handle(self, event: ClusterEvent) -> list[Effect]:
-        """Return what is to be done, in order."""
+        """Apply an event, and return its effects in execution order."""
         return [self._with_terms(effect) for effect in self._handle(event)]
 
     def when_alone(self, copy: Copy) -> WhenAlone:
-        """Return what a copy does while its worker and the server do not reach each other."""
+        """Return a replica's offline behavior."""
         return self._pinning.when_alone(copy)
 
     def _with_terms(self, effect: Effect) -> Effect:
@@ -424,7 +424,7 @@ class PlacementMachine:
     def _order_again(
         self, copies: Iterable[Copy], newcomer: WorkerCard | None = None
     ) -> Iterator[Effect]:
-        """Tell workers, in place, of copies that are to do something else when alone."""
+        """Resend, in place, the orders of replicas whose offline behavior has changed."""
         for copy in copies:
             if self._pinning.is_outdated(copy, newcomer):
                 yield from self._update(self.items[deployment_of(copy.id)], copy, copy.address)
@@ -534,7 +534,7 @@ class PlacementMachine:
         effects: list[Effect] = []
         former = self._pinning.last_card(card.home)
         if former and former.address != card.address and self.workers.get(former.address) == former:
-            effects += self._leave(former.address)  # it is back before its end was noticed
+            effects += self._leave(former.address)  # it restarted before its exit was noticed
         is_new = card.address not in self.workers
         if not is_new and self.workers[card.address].name != card.name:
             effects += self._leave(card.address)
@@ -570,7 +570,7 @@ class PlacementMachine:
         return [*effects, *self._order_again(copies, card), *self._place_waiting()]
 
     def _leave(self, address: str) -> Iterator[Effect]:
-        """Forget the former process of a worker; its copies are for the new one to name."""
+        """Forget a worker's previous process; the new one reports which replicas it runs."""
         card, copies = self._drop_worker(address)
         self.draining.discard(address)
         for copy in copies:
@@ -588,7 +588,7 @@ class PlacementMachine:
             or copy.phase not in ("settling", "waiting", "missing")
             or epoch > copy.epoch
             or (copy.device and self.worker_named(copy.device) is not card)
-            # At home, an older epoch has missed an order, and still has the newest state.
+            # On its last worker, an older epoch has missed an order but has the newest state.
             or (epoch < copy.epoch and not self._pinning.is_home(copy, card))
             or not card.matches(copy.part.placement.labels)
         ):
@@ -611,7 +611,7 @@ class PlacementMachine:
         return effects
 
     def _bring_home(self, copy: Copy, card: WorkerCard) -> list[Effect]:
-        """End the wait of a copy whose worker is back without it."""
+        """Stop waiting for a replica whose worker has returned without it."""
         copy.phase, copy.reason = "waiting", ""
         fits = copy.part is not None and card.matches(copy.part.placement.labels)
         if fits and self._pinning.awaits_home(copy, ended=True):
@@ -677,7 +677,7 @@ class PlacementMachine:
         self._suspects.forget(copy.id)
 
     def _pardon(self, lost: Lost, ids: list[str]) -> Iterator[Effect]:
-        """Start the replicas again that may have failed for a neighbor's fault."""
+        """Restart the failed replicas that may have been blamed for a neighbor's crashes."""
         for copy in map(self.copy, self._suspects.pardon(lost, ids)):
             if copy is not None and copy.phase == "failed" and copy.ends_workers:
                 copy.phase, copy.reason, copy.losses, copy.ends_workers = "waiting", "", [], False
@@ -696,7 +696,7 @@ class PlacementMachine:
     def _miss(
         self, away: Mapping[str, WorkerCard], last: Mapping[str, WorkerCard]
     ) -> Iterator[Effect]:
-        """Have copies wait that may still run where the server before has started them."""
+        """Mark replicas as missing if they may still run where the previous server put them."""
         homes = {card.home for card in self.workers.values() if card.home}
         for id, card in {**last, **away}.items():
             copy = self.copy(id)
@@ -801,14 +801,14 @@ class PlacementMachine:
         return [*self._take_away(copy), *self._start(item, copy, address)]
 
     def _awaited(self, id: str, epoch: int) -> Copy | None:
-        """Return the copy whose start is answered, None when another answer is waited for."""
+        """Return the replica that awaits this start result; None if the result is stale."""
         copy = self.copy(id)
         if copy is None or copy.epoch != epoch or copy.phase not in ("starting", "updating"):
             return None
         return copy
 
     def check(self) -> None:
-        """Assert what must hold between events."""
+        """Assert the invariants that hold between events."""
         for item in self.items.values():
             for copy in item.copies.values():
                 place = f"{copy.id}: {copy.phase} at {copy.address!r}"

@@ -1,7 +1,7 @@
-"""What the placement machine hears (events) and wants done (effects).
+"""The placement machine's inputs (events) and outputs (effects).
 
-``name`` is that of a deployment where a person decides or is told (`Load`, `Want`, `Forget`,
-`Show`), else the id of a copy (see `vgd_kernel.features.deployments.copies`).
+``name`` is a deployment's name in `Load`, `Want`, `Forget` and `Show`, and otherwise a replica's ID
+(see `vgd_kernel.features.deployments.copies`).
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ Cause = Literal["crash", "stuck", "stopped", "unknown"]
 """A worker exited with an error; was blocked for too long; was killed or shut down; or unknown."""
 
 NEVER_HEARD = -math.inf
-"""When a worker was lost that a server of before has used."""
+"""The time of loss for a worker that only a previous server has reached."""
 
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """A deployment of before, read at the start of the server.
+    """A stored deployment was loaded at server startup.
 
     Attributes:
         name: Its name.
@@ -49,9 +49,9 @@ class Load:
 
 @dataclass(frozen=True, slots=True)
 class Want:
-    """The user changed a deployment: new revision, other replicas, start or stop.
+    """The user deployed, scaled, started or stopped a deployment.
 
-    ``kind`` says what a run that is there may restart for a new revision; the rest is as in `Load`.
+    ``kind`` says which nodes restart for a new revision. The other fields are as in `Load`.
     """
 
     name: str
@@ -71,14 +71,14 @@ class Forget:
 
 @dataclass(frozen=True, slots=True)
 class Relabeled:
-    """A worker, connected or not, has other labels now."""
+    """The labels of a worker, connected or not, have changed."""
 
     card: WorkerCard
 
 
 @dataclass(frozen=True, slots=True)
 class Retire:
-    """An offline device is gone for good: drop it from a deployment, or from all (empty name)."""
+    """An offline device is permanently gone: drop it from a deployment, or from all (no name)."""
 
     device: str
     name: str = ""
@@ -86,11 +86,11 @@ class Retire:
 
 @dataclass(frozen=True, slots=True)
 class Settled:
-    """All workers that may still run something of before were looked for.
+    """The server has tried to reach every worker that may still run replicas from before.
 
     Attributes:
-        away: Copies whose last worker may still run them but cannot be reached, with its card.
-        last: All copies that were ever started, with the card of their last worker.
+        away: The cards of unreachable workers that may still be running, by replica ID.
+        last: The card of each replica's last worker, by replica ID.
     """
 
     away: Mapping[str, WorkerCard] = field(default_factory=dict)
@@ -118,11 +118,11 @@ class Joined:
 
 @dataclass(frozen=True, slots=True)
 class Rejected:
-    """A worker is there, but the server and it do not work together.
+    """A worker is present, but the server cannot use it.
 
     Attributes:
-        card: Of the worker.
-        why: Says what to do; empty: it is not there any more.
+        card: The worker.
+        why: The cause and the remedy; empty if the worker has left.
     """
 
     card: WorkerCard
@@ -134,12 +134,12 @@ class Lost:
     """The link to a worker is lost.
 
     Attributes:
-        address: Of the worker.
-        why: In words.
+        address: The worker's address.
+        why: A description for the log.
         now: Monotonic seconds.
-        ended: Its process is known to have ended; else it may only be out of reach.
-        cause: How it ended.
-        active: The replicas that were executing then; None if that is not known.
+        ended: Its process is known to have exited; otherwise it may only be unreachable.
+        cause: The kind of exit.
+        active: The replicas that were executing then; None if unknown.
     """
 
     address: str
@@ -175,10 +175,10 @@ class Release:
 
 @dataclass(frozen=True, slots=True)
 class Expired:
-    """What must run once runs no more on a worker that is out of reach.
+    """Single-instance replicas no longer run on an unreachable worker.
 
-    Its lease has run out, so it has paused; or its process has ended. ``lost_at`` is the ``now`` of
-    its `Lost`, `NEVER_HEARD` when this server has never reached it.
+    Its lease has expired, so they are paused, or its process has exited. ``lost_at`` is the ``now``
+    of its `Lost` event, or `NEVER_HEARD` if this server has never reached it.
     """
 
     address: str
@@ -187,7 +187,7 @@ class Expired:
 
 @dataclass(frozen=True, slots=True)
 class Started:
-    """A worker runs what it was told to."""
+    """A worker has started a replica."""
 
     name: str
     epoch: int
@@ -197,7 +197,7 @@ class Started:
 
 @dataclass(frozen=True, slots=True)
 class Reported:
-    """Other nodes of a running copy have faults than before."""
+    """The faults of a running replica have changed."""
 
     name: str
     epoch: int
@@ -206,7 +206,7 @@ class Reported:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """A worker could not start what it was told to."""
+    """A worker could not start a replica."""
 
     name: str
     epoch: int
@@ -215,7 +215,7 @@ class Refused:
 
 @dataclass(frozen=True, slots=True)
 class Kept:
-    """A worker could not take a newer revision; the one that it has goes on, as of this epoch."""
+    """A worker could not apply a newer revision; the current one keeps running in this epoch."""
 
     name: str
     epoch: int
@@ -227,7 +227,7 @@ class Kept:
 
 @dataclass(frozen=True, slots=True)
 class Drain:
-    """A worker is to be emptied (or, with ``on`` false, is not any more): its copies move."""
+    """Move all replicas off a worker, or cancel that if ``on`` is false."""
 
     address: str
     on: bool = True
@@ -235,18 +235,18 @@ class Drain:
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """A copy is to run on another worker, if one fits: its own has too much to do."""
+    """Move a replica from its overloaded worker to another one, if one fits."""
 
     name: str
 
 
 @dataclass(frozen=True, slots=True)
 class Restart:
-    """A running copy is to stop and start anew from its last state; a failed one gets a new try.
+    """Restart a running replica from its last state, or retry a failed one.
 
     Attributes:
-        name: Id of the copy.
-        address: The worker that is to run it, if it fits there; its own when empty.
+        name: The replica's ID.
+        address: The worker to run it on, if it fits there; empty for its current worker.
     """
 
     name: str
@@ -298,7 +298,7 @@ ClusterEvent = (
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Write down that a copy is about to start somewhere."""
+    """Persist that a replica is about to start on a worker."""
 
     name: str
     epoch: int
@@ -307,7 +307,7 @@ class Place:
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """Write down which device an instance belongs to; None: to none any more."""
+    """Persist the device that an instance belongs to; None if it no longer has one."""
 
     name: str
     epoch: int
@@ -316,7 +316,7 @@ class Record:
 
 @dataclass(frozen=True, slots=True)
 class StartOn:
-    """Tell a worker to run a revision; in place of another one when it runs that already."""
+    """Start a revision on a worker, in place if the worker already runs the replica."""
 
     address: str
     name: str
@@ -328,7 +328,7 @@ class StartOn:
 
 @dataclass(frozen=True, slots=True)
 class FollowOn:
-    """Take up the records of a copy that a worker still runs."""
+    """Subscribe to the records of a replica that a worker is still running."""
 
     address: str
     name: str
@@ -337,7 +337,7 @@ class FollowOn:
 
 @dataclass(frozen=True, slots=True)
 class StopOn:
-    """Tell a worker to stop a copy."""
+    """Stop a replica on a worker."""
 
     address: str
     name: str
@@ -354,7 +354,7 @@ class Show:
 
 @dataclass(frozen=True, slots=True)
 class Remind:
-    """Hand an event to the machine after a delay."""
+    """Post an event to the machine after a delay."""
 
     delay_s: float
     event: ClusterEvent

@@ -12,10 +12,10 @@ from itertools import zip_longest
 from typing import Any
 
 MOST_COPIES = 1024
-"""Of one deployment that are told apart; a ``ref`` stays a whole number of JavaScript."""
+"""The most replicas that a ``ref`` can distinguish while remaining a JavaScript safe integer."""
 
 _LONGEST = frozenset({"p50_us", "p99_us", "max_us", "cpu_share"})
-"""Metrics of which the largest of all copies counts; others are added up."""
+"""Metrics that take the maximum across replicas; the others are summed."""
 
 _PORTS = frozenset({"ports"})
 
@@ -23,7 +23,12 @@ Json = dict[str, Any]
 
 
 class Merger:
-    """Joins the frames of the copies of one deployment."""
+    """Merges the live frames of one deployment's replicas.
+
+    A node in several replicas gets the sum of their counters and rates, and the maximum of their
+    times. The ``ref`` numbers, which fetch the rest of a large value, are unique only within a
+    replica, so they are tagged here.
+    """
 
     def __init__(self) -> None:
         self._copies: list[str] = []
@@ -32,12 +37,12 @@ class Merger:
         self._engines: dict[str, dict[str, Json]] = {}
 
     def frame(self, copy: str, frame: Json, nodes: Collection[str]) -> Json:
-        """Return a frame of a copy as one of the whole.
+        """Merge one replica's frame, and return the frame for the deployment.
 
         Args:
-            copy: Id of the copy.
+            copy: The replica's ID.
             frame: Its frame.
-            nodes: Ids of the nodes of the flow; others are hidden ones. Empty: none is hidden.
+            nodes: The IDs of the flow's visible nodes; empty if none is hidden.
         """
         return self.frames([(copy, frame)], nodes)
 
@@ -70,19 +75,19 @@ class Merger:
         return found
 
     def keep(self, copies: Container[str]) -> None:
-        """Forget copies that are not among these."""
+        """Forget all replicas except these."""
         for known in (self._nodes, self._metrics, self._engines):
             for gone in [copy for copy in known if copy not in copies]:
                 del known[gone]
 
     def tagged(self, copy: str, value: Any) -> Any:
-        """Return JSON data of a copy in which each ``ref`` tells whose it is."""
+        """Return a replica's JSON data with the replica encoded in each ``ref``."""
         if copy not in self._copies:
             self._copies.append(copy)
         return _tag(value, self._copies.index(copy) % MOST_COPIES)
 
     def untagged(self, ref: int) -> tuple[str, int]:
-        """Return which copy a ``ref`` is of, and what it is there."""
+        """Decode a tagged ``ref`` into the replica's ID and the original ``ref``."""
         number = ref % MOST_COPIES
         return self._copies[number] if number < len(self._copies) else "", ref // MOST_COPIES
 

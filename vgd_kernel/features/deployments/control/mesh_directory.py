@@ -26,10 +26,10 @@ logger = logging.getLogger(__name__)
 
 
 class MeshDirectory:
-    """Asks the workers of the mesh for their cards, each once in its life.
+    """Requests the card of each worker in the mesh, once per worker process.
 
-    A card holds a token, so it is never gossiped. And a worker that the gossip calls dead is merely
-    not offered any more: whether it is lost says its link.
+    A card contains a token, so it is never gossiped. A worker that gossip declares dead is only no
+    longer listed; its link decides whether it is lost.
     """
 
     def __init__(self, mesh: Mesh, *, every_s: float = 0.5) -> None:
@@ -39,6 +39,7 @@ class MeshDirectory:
         self._changed = asyncio.Event()
 
     async def run(self, on_cards: OnCards) -> None:
+        """Call ``on_cards`` on every change and periodically, until canceled."""
         unsubscribe, tasks = self._mesh.subscribe(self._changed.set), TaskSet("mesh directory")
         try:
             while True:
@@ -80,19 +81,19 @@ async def leading(
     on_cards: OnCards,
     cluster: str = "",
 ) -> AsyncIterator[Mesh | None]:
-    """Be the server that leads while the block runs; its value is None where there is no mesh.
+    """Join the mesh as the leading server for the block; yield None if there is no mesh.
 
     Args:
-        settings: Whether and how it joins the mesh.
-        identity: Who it is.
-        host: Where it listens.
-        door_port: Where new machines join by a token; 0 when nowhere.
-        scheduler: Address of its Dask scheduler.
-        on_cards: Called with the cards of the workers in the mesh, again and again.
-        cluster: Id of its cluster; members of another are left alone.
+        settings: The mesh settings.
+        identity: The server's identity.
+        host: The listen address.
+        door_port: The port of the enrollment endpoint; 0 without one.
+        scheduler: The address of the server's Dask scheduler.
+        on_cards: Called repeatedly with the cards of the workers in the mesh.
+        cluster: The cluster's ID; members of other clusters are ignored.
 
     Raises:
-        PlatformError: The settings ask for the mesh, and it cannot be had.
+        PlatformError: The settings require the mesh, but it is unavailable.
     """
     reached_at = ""
     if host in ("0.0.0.0", "::"):  # noqa: S104 - nothing is bound here

@@ -1,4 +1,4 @@
-"""Orders to workers: start, follow or stop a copy, with everything that the worker needs for it."""
+"""Builds and sends the orders that start, follow or stop a replica on a worker."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ logger = logging.getLogger(__name__)
 
 
 class Commander(Protocol):
-    """What orders need of the controller."""
+    """The part of the controller that `Orders` uses."""
 
     machine: PlacementMachine
     links: dict[str, Link]
@@ -70,11 +70,11 @@ class Commander(Protocol):
     models: Registry | None
 
     def post(self, event: ClusterEvent) -> asyncio.Event:
-        """Hand an event to the machine."""
+        """Queue an event for the machine."""
 
 
 class Orders:
-    """Sends each order in a task of its own, and tells the machine what came of it."""
+    """Sends each order in a separate task, and posts its outcome to the machine."""
 
     def __init__(
         self,
@@ -97,7 +97,7 @@ class Orders:
         self._stopping: dict[str, asyncio.Task[None]] = {}
 
     def send(self, order: StartOn | FollowOn | StopOn | PrepareOn) -> None:
-        """Begin to carry out an order."""
+        """Send an order in the background."""
         match order:
             case StartOn():
                 self._tasks.spawn(self._start_on(order))
@@ -119,7 +119,7 @@ class Orders:
             self._tasks.spawn(send(link))
 
     def follow_again(self, name: str, epoch: int) -> None:
-        """Have the whole state of a copy sent in a while, since a part could not be written."""
+        """Request a replica's full state after a delay, because a write failed."""
 
         async def follow() -> None:
             await asyncio.sleep(FOLLOW_AGAIN_S)
@@ -147,7 +147,7 @@ class Orders:
             if not link.is_lost:
                 self._controller.post(outcome)
                 return
-        await asyncio.sleep(FOLLOW_AGAIN_S)  # so that the machine hears of the loss first
+        await asyncio.sleep(FOLLOW_AGAIN_S)  # so that the machine gets `Lost` first
         self._controller.post(Prepared(order))
 
     async def _supply(
@@ -185,7 +185,7 @@ class Orders:
         state = await self._states.begin(order.name, order.epoch)
         link, journal = self._controller.links.get(order.address), self._journals.get(deployment)
         if link is None or revision is None or journal is None:
-            return  # the worker is lost or the deployment removed: the machine hears of it
+            return  # the worker is lost or the deployment removed; the machine gets an event
         try:
             flow, crossings, environment = await self._flow_or_stop(order, revision, link)
             flow, sandbox = await asyncio.to_thread(self._controller.confine, revision, flow)
@@ -232,7 +232,7 @@ class Orders:
             if crossings:
                 await self._controller.backlogs.after_start(link, self._controller.links.values())
         except VgdError as error:
-            if not link.is_lost:  # or the machine starts it again, as it may not be the cause
+            if not link.is_lost:  # otherwise the machine restarts it, as it may not be the cause
                 self._controller.post(Refused(order.name, order.epoch, str(error)))
         else:
             problems = (*answer["problems"], *(problem.to_json() for problem in outdated))
@@ -255,7 +255,7 @@ class Orders:
             self._controller.post(Restart(order.name))
 
     async def _flow_or_stop(self, order: StartOn, revision: Revision, link: Link) -> _Prepared:
-        """Without its secrets or packages a copy has failed: the old one must not run on unseen."""
+        """Prepare the flow. If secrets or packages are missing, stop the old run and raise."""
         copy = self._controller.machine.copy(order.name)
         device = link.card.name if copy is not None and copy.device else ""
         try:
@@ -293,7 +293,8 @@ class Orders:
         link = self._controller.links.get(order.address)
         if link is not None:
             await self._ask(link, "stop", name=order.name, epoch=order.epoch)
-            await self._controller.backlogs.look(link)  # what it left goes before its successor's
+            # its backlog precedes its successor's messages
+            await self._controller.backlogs.look(link)
 
     async def _ask(self, link: Link, op: str, **fields: Any) -> None:
         try:
@@ -302,7 +303,7 @@ class Orders:
             logger.warning("%s on %s: %s", op, link.card.name, error)
 
     async def settled(self, name: str) -> None:
-        """Wait until a stop of a copy is carried out and its last state is kept."""
+        """Wait until a replica's pending stop has finished and its last state is saved."""
         stopping = self._stopping.get(name)
         if stopping is not None:
             await asyncio.wait((stopping,))

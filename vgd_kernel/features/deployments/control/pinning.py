@@ -1,9 +1,9 @@
-"""What each copy does when nobody can be reached, and which worker was told so. No I/O, no clock.
+"""Chooses and tracks each replica's offline behavior (``when_alone``). No I/O, no clock.
 
-A placement that does not say it gets ``here`` when the worker keeps its orders on disk and no other
-machine with those labels and resources has been seen since the server started: a pause would only
-make way for a start elsewhere that cannot happen. When a second such machine joins, the copy is
-ordered again, in place, as ``once``; it counts as ``here`` until its worker has confirmed that.
+The default is ``here`` if the worker stores its orders on disk and no other machine with the
+required labels and resources has been seen since the server started: pausing would only make way
+for a failover that cannot happen. When a second such machine joins, the replica is ordered again,
+in place, as ``once``. It counts as ``here`` until its worker confirms that.
 """
 
 from __future__ import annotations
@@ -25,22 +25,22 @@ class _Terms:
 
 
 class Pinning:
-    """The terms under which workers run copies."""
+    """Tracks the offline behavior that each replica was ordered with, and its worker."""
 
     def __init__(self) -> None:
         self._machines: dict[str, WorkerCard] = {}
         self._terms: dict[str, _Terms] = {}
 
     def meet(self, card: WorkerCard) -> None:
-        """Remember a machine, also for the times when it is away."""
+        """Remember a machine, even after it disconnects."""
         self._machines[card.home or card.name] = card
 
     def last_card(self, home: str) -> WorkerCard | None:
-        """Return the card that the worker with a home had last."""
+        """Return the last card of the worker with a data directory."""
         return self._machines.get(home) if home else None
 
     def when_alone(self, copy: Copy) -> WhenAlone:
-        """Return what counts for a copy now."""
+        """Return the offline behavior that is in effect for a replica."""
         terms = self._terms.get(copy.id)
         if terms is None or not terms.card.home or copy.phase == "stopped":
             return self._choose(copy, None)
@@ -60,10 +60,10 @@ class Pinning:
         return "once" if any(_has(other, placement) for other in others) else "here"
 
     def order(self, copy: Copy, card: WorkerCard) -> WhenAlone:
-        """Return what a worker is told along with a copy.
+        """Record an order, and return the offline behavior to send with it.
 
-        One without a home has nothing to start after a reboot; each renewal of its lease names the
-        copies that go on without one.
+        A worker without a data directory has nothing to resume after a reboot. Each lease renewal
+        lists the replicas that may keep running without a lease.
         """
         before, when_alone = self._terms.get(copy.id), self._choose(copy, card)
         stays = before is not None and before.is_pinned and before.card.address == card.address
@@ -71,12 +71,12 @@ class Pinning:
         return when_alone if card.home else "once"
 
     def confirm(self, copy: Copy) -> None:
-        """Hear that the worker has taken the last order."""
+        """Record that the worker has applied the last order."""
         if (terms := self._terms.get(copy.id)) is not None:
             terms.is_pinned = terms.when_alone == "here"
 
     def adopt(self, copy: Copy, card: WorkerCard, when_alone: WhenAlone | None = None) -> None:
-        """Take over the order of another server; None: its worker has not said what it was."""
+        """Adopt another server's order; ``when_alone`` is None if the worker did not report it."""
         if when_alone is None or not card.home:
             when_alone = self._choose(copy, None)
         self._terms[copy.id] = _Terms(card, when_alone, when_alone == "here")

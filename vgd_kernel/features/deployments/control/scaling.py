@@ -1,11 +1,11 @@
-"""How many workers the own cluster has, between two bounds. Pure: readings in, one step out.
+"""The autoscaling policy for the embedded cluster. Pure: readings in, one step out.
 
-A worker is *pressed* when it answers late or much waits in its queues. When that lasts, the copy
-that presses most is moved to a worker at ease; without one, another worker is started first. When
-one worker fewer would do for long, the last one is drained, and ended when it is empty. After each
-step nothing is decided for a while, so that its effect can be seen.
+A worker is overloaded (*pressed*) when it responds slowly or has long queues. If that persists, the
+replica with the longest queue moves to a lightly loaded worker; without one, another worker starts
+first. When one worker fewer has been enough for a while, the last one is drained and then stopped.
+Each step is followed by a cooldown, so that its effect can be measured.
 
-A copy alone on its worker is not moved: it would press the next one as much. Give it replicas.
+A replica that is alone on its worker is not moved, because it would overload the next one too.
 """
 
 from __future__ import annotations
@@ -14,19 +14,19 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 SLOW_S = 0.25
-"""A worker at ease answers in milliseconds, and a slice of its queue takes 10 ms."""
+"""A lightly loaded worker responds in milliseconds, and a slice of its queue takes 10 ms."""
 
 LONG_QUEUE = 1_000
 """Messages that wait in all queues of a worker."""
 
 AT_EASE = 0.7
-"""Load (busy cores) up to which a worker may get more; its flows share one core."""
+"""The load, in busy cores, below which a worker may get more; its flows share one core."""
 
 PRESSED_S = 3.0
-"""A burst is over before; moving a copy costs a restart."""
+"""Shorter bursts are ignored, because moving a replica costs a restart."""
 
 CALM_S = 60.0
-"""Workers are cheaper than restarts: taken away late."""
+"""Scaling down is delayed, because idle workers are cheaper than restarts."""
 
 PAUSE_S = 10.0
 """A worker needs some seconds to start."""
@@ -34,15 +34,15 @@ PAUSE_S = 10.0
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """How a worker of the own cluster is.
+    """The load of an embedded worker.
 
     Attributes:
-        address: Of the worker.
+        address: The worker's address.
         name: Its name.
         load: Busy cores.
-        latency_s: Time from a question to its answer.
-        queued: Copies there to the messages that wait in them.
-        draining: It is being emptied.
+        latency_s: The round-trip time of a request.
+        queued: The number of queued messages, by replica ID.
+        draining: Whether it is being drained.
     """
 
     address: str
@@ -54,7 +54,7 @@ class Reading:
 
     @property
     def is_pressed(self) -> bool:
-        """Whether it has too much to do."""
+        """Whether the worker is overloaded."""
         return self.latency_s > SLOW_S or sum(self.queued.values()) > LONG_QUEUE
 
 
@@ -79,7 +79,7 @@ class Empty:
 
 @dataclass(frozen=True, slots=True)
 class End:
-    """End a worker that is empty."""
+    """Stop an empty worker."""
 
     address: str
 
@@ -88,7 +88,7 @@ Step = Grow | Relieve | Empty | End
 
 
 class Scaler:
-    """Decides, from readings that come about every second."""
+    """Chooses scaling steps from readings that arrive about once a second."""
 
     def __init__(self, least: int, most: int) -> None:
         self._least = least
@@ -98,12 +98,7 @@ class Scaler:
         self._quiet_until = 0.0
 
     def look(self, readings: Sequence[Reading], now_s: float) -> Step | None:
-        """Return what is to be done now, None when that is nothing.
-
-        Args:
-            readings: All workers of the own cluster.
-            now_s: Monotonic time.
-        """
+        """Return the next step, or None, given all embedded workers and the monotonic time."""
         emptied = next((r for r in readings if r.draining and not r.queued), None)
         if emptied is not None:
             return End(emptied.address)

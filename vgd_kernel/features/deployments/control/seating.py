@@ -1,4 +1,4 @@
-"""What the workers of the placement machine have to offer."""
+"""Pure helpers of the placement machine: free capacity, eligibility, and reasons for waiting."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ def free_seats(
     others: Iterable[Copy],
     last_resort: Collection[str] = (),
 ) -> list[Seat]:
-    """Return the workers with what some copies leave free.
+    """Return the workers with the capacity that other replicas leave free.
 
     Args:
-        workers: By address.
-        modules: Python modules that are installed there, by address.
-        draining: Addresses of those that are to be emptied.
-        others: The copies that stay where they are.
-        last_resort: Addresses of those that get a replica only if no other worker fits.
+        workers: The workers, by address.
+        modules: The installed Python modules, by address.
+        draining: The addresses of draining workers.
+        others: The replicas that stay where they are.
+        last_resort: The addresses of workers that get a replica only if no other one fits.
     """
     load = Counter(dict.fromkeys(last_resort, LAST_RESORT_LOAD))
     taken: defaultdict[tuple[str, str], float] = defaultdict(float)
@@ -54,7 +54,7 @@ def free_seats(
 
 
 def may_stay(copy: Copy, card: WorkerCard | None, draining: Collection[str]) -> bool:
-    """Tell whether a copy goes on where it is though it should move: nobody else takes it."""
+    """Return whether a replica may stay on its draining worker when no other one fits."""
     return (
         card is not None
         and card.address in draining
@@ -85,7 +85,7 @@ def why_missing(worker: str, rejected: Mapping[str, Rejected]) -> str:
 
 
 def why_busy(worker: str, active: Collection[str], limit_s: float) -> str:
-    """Return why the flows of a worker stand still; ``active`` are the replicas that execute."""
+    """Return why a worker's flows are blocked; ``active`` are the executing replicas."""
     where = " in " + " or ".join(f'"{id}"' for id in sorted(active)) if active else ""
     return (
         f"worker {worker} is busy with a long call{where}; its flows continue when the call "

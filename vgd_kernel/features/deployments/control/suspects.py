@@ -1,4 +1,4 @@
-"""Which replica ended a worker. No I/O, no clock.
+"""Finds and isolates the replica that keeps crashing workers. No I/O, no clock.
 
 A replica is *charged* for a lost worker only when it is the one candidate: the worker's activity
 record names it, no other deployment ran there, or all others have been ruled out. A worker that was
@@ -25,10 +25,10 @@ MEMORY_S = 3600.0
 """How long a replica stays a suspect."""
 
 SHARED_LOSSES = 4
-"""Losses of unknown cause before candidates are split; fewer may be a person's ``kill -9``."""
+"""Losses of unknown cause before candidates are split; fewer may be a user's ``kill -9``."""
 
 WAIT_S = 10.0
-"""How long an isolated replica waits for a worker of its own, such as the lost one's successor."""
+"""How long an isolated replica waits for a dedicated worker, such as the lost one's successor."""
 
 LONGEST_WAIT_S = 60.0
 """How long half of the candidates may be held back to see whether the loss recurs without them."""
@@ -36,7 +36,7 @@ LONGEST_WAIT_S = 60.0
 
 @dataclass(slots=True)
 class _Record:
-    """What speaks against a replica.
+    """The evidence against a replica.
 
     Attributes:
         times: When it was a candidate.
@@ -68,7 +68,7 @@ class _Record:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What follows from a lost worker.
+    """The result of analyzing a lost worker.
 
     Attributes:
         charged: The replicas that ended it, all of one deployment.
@@ -92,7 +92,7 @@ class Suspects:
         self._witnesses: dict[str, tuple[float, frozenset[str]]] = {}
 
     def judge(self, lost: Lost, ids: Collection[str], *, may_split: bool = True) -> Verdict:
-        """Weigh the loss of a worker that ran some replicas.
+        """Analyze the loss of a worker that ran some replicas.
 
         Args:
             lost: The loss.
@@ -115,7 +115,7 @@ class Suspects:
             record.is_unexplained = not is_clear
         count = max(len(records[id].times) for id in candidates)
         if is_clear:
-            # One loss may be a person's kill -9, and the flow has to be back at once.
+            # One loss may be a user's kill -9, and the flow must restart immediately.
             isolates = len(records[candidates[0]].charges) > 1 or lost.cause in ("crash", "stuck")
             return (
                 self._isolate(candidates, charged=candidates) if isolates else Verdict(candidates)
@@ -162,7 +162,7 @@ class Suspects:
                 record.is_waiting = record.is_tested = False
 
     def explain(self, active: Collection[str], now: float) -> list[str]:
-        """Return whom to charge now that a restarted worker has named what it was executing."""
+        """Return the replicas to charge, given what a restarted worker was executing."""
         named = [id for id in active if id in self._records and self._records[id].is_unexplained]
         if len(named) != 1 or (record := self._records[named[0]]).is_pardoned:
             return []
@@ -198,7 +198,7 @@ class Suspects:
         return self._records[id].group if id in self._records else 0
 
     def is_waiting(self, id: str) -> bool:
-        """Return whether a replica may start only on a worker of its group's own."""
+        """Return whether a replica may start only on a worker dedicated to its group."""
         return id in self._records and self._records[id].is_waiting
 
     def forget(self, id: str) -> None:

@@ -1,4 +1,4 @@
-"""Workers that have joined the cluster, and that the server has never been able to connect to."""
+"""Detects workers that joined the cluster but that the server has never been able to reach."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class _Listing:
 
 
 class Unreachable:
-    """Tells such workers from those that were lost. Pure."""
+    """Distinguishes workers that were never reachable from those that were lost. Pure."""
 
     def __init__(self) -> None:
         self._listings: dict[str, _Listing] = {}  # by token

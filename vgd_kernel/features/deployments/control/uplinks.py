@@ -1,8 +1,8 @@
 """The server's end of the connections that workers dial, and the relay for wires between them.
 
-A worker offers its card. If it asks, the server tries to reach it directly and reports the result.
-The worker then hangs up, or names a pace and becomes a *device*, whose links are streams of this
-connection. A worker that offers no card uses the connection only for wires.
+A worker sends its card. On request, the server tries to reach it directly and reports the result.
+The worker then disconnects, or names a pace and becomes a *device*, whose links are streams of this
+connection. A worker that sends no card uses the connection only for wires.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ class Device:
 
 
 class Uplinks:
-    """All calls on one loop.
+    """Accepts and tracks the connections that workers dial. Use it on one loop.
 
     Attributes:
         devices: The connected ones, by the address in their card.
@@ -81,7 +81,7 @@ class Uplinks:
     def __init__(
         self, links: Mapping[str, Link], see: Callable[[list[WorkerCard]], None], silent_s: float
     ) -> None:
-        """Prepare; ``see`` opens links, and ``silent_s`` is the least heartbeat timeout."""
+        """``see`` opens links to workers, and ``silent_s`` is the minimum heartbeat timeout."""
         self.devices: dict[str, Device] = {}
         self._links = links
         self._addresses: dict[str, list[str]] = {}  # by mesh id, the newest first
@@ -92,7 +92,7 @@ class Uplinks:
         self._tasks = TaskSet("uplinks")
 
     async def follow(self, leading: Leading) -> None:
-        """Send workers away while another server may lead, because that one cannot dial them."""
+        """Disconnect workers while another server may lead, because it cannot dial them."""
         while True:
             await leading.deposed()
             self._is_deposed = True
@@ -237,7 +237,7 @@ class Uplinks:
 
 
 async def _reaches(card: WorkerCard, identity: Identity) -> bool:
-    """Tell whether this very worker answers at its address; a thread does, even if it is busy."""
+    """Return whether this worker responds at its address; a thread does, even if it is busy."""
     with contextlib.ExitStack() as stack, contextlib.suppress(OSError):
         for port in (card.port, card.pulse_port):
             async with awake_timeout(PROBE_LIMIT_S):

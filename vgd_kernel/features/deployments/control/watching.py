@@ -1,4 +1,4 @@
-"""Watchers of deployments: bounded queues of live frames for canvases beside them."""
+"""Subscriptions to deployments' live frames, with a bounded queue for each open canvas."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 MAX_QUEUED = 100
-"""Frames that a slow browser may leave behind (five seconds); then the oldest are dropped."""
+"""Frames queued for a slow browser (five seconds' worth) before the oldest are dropped."""
 
 Frame = dict[str, Any]
 
@@ -17,34 +17,29 @@ REMOVED: Frame = {
     "kind": "state", "running": False, "where": "deployment", "state": "removed",
     "problems": [], "message": "Not deployed",
 }  # fmt: skip
-"""The last that is said of a deployment."""
+"""The final frame of a removed deployment."""
 
 
 class Watchers:
-    """Who watches what."""
+    """The frame queues of each deployment's subscribers."""
 
     def __init__(self, on_change: Callable[[str, bool], None]) -> None:
-        """Prepare.
-
-        Args:
-            on_change: Called with a deployment's name and True when a watcher comes, False when
-                the last one goes.
-        """
+        """``on_change`` gets a name and True for each new watcher, or False after the last."""
         self._on_change = on_change
         self._queues: defaultdict[str, set[asyncio.Queue[Frame]]] = defaultdict(set)
 
     def watched(self, name: str) -> bool:
-        """Tell whether anybody watches a deployment."""
+        """Return whether a deployment has a watcher."""
         return bool(self._queues.get(name))
 
     def post(self, name: str, frame: Frame) -> None:
-        """Hand a frame to everybody who watches a deployment."""
+        """Queue a frame for every watcher of a deployment."""
         for queue in self._queues.get(name, ()):
             _put(queue, frame)
 
     @asynccontextmanager
     async def watch(self, name: str, first: Sequence[Frame]) -> AsyncIterator[asyncio.Queue[Frame]]:
-        """Give a queue of frames, those of ``first`` at its head, for as long as the block runs."""
+        """Subscribe for the block; yield a queue that starts with the frames in ``first``."""
         queue: asyncio.Queue[Frame] = asyncio.Queue(MAX_QUEUED)
         for frame in first:
             _put(queue, frame)

@@ -1,4 +1,4 @@
-"""Keeps the copies of deployments told where their wires lead, whatever moves."""
+"""Sends replicas their updated wiring whenever another replica of the deployment moves."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ logger = logging.getLogger(__name__)
 
 
 class Wirer:
-    """Tells workers of wires, over the links of a controller."""
+    """Pushes wiring updates to workers over the controller's links."""
 
     def __init__(
         self,
@@ -48,14 +48,14 @@ class Wirer:
         return self._catalogue.partition(revision, name)
 
     def at_start(self, copy: str, crossings: Iterable[Crossing]) -> dict[str, Any]:
-        """Return what a copy that starts is told; its messages wait until `changed`."""
+        """Return the wiring for a start order. The replica's messages wait until `changed`."""
         name = deployment_of(copy)
         item, split = self._machine.items[name], self._catalogue.splits.get(name)
         wiring = wiring_of(copy, item, crossings, self._machine.workers, split)
         return unled(self._backlogs.amend(copy, wiring))
 
     def changed(self, name: str) -> None:
-        """Tell the copies of a deployment again, soon, where that is needed."""
+        """Schedule an update for the replicas of a deployment whose wiring has changed."""
         if name not in self._catalogue or not self._catalogue.get(name).crossings:
             return
         if name not in self._waiting:
@@ -70,7 +70,7 @@ class Wirer:
                 return
             copies = list(item.wanted())
             if any(copy.phase == "settling" for copy in copies):
-                return  # what runs goes on with the wires that it has until all are found
+                return  # running replicas keep their wiring until all are found
             known = self._catalogue.get(name)
             alike: dict[str, dict[str, Any]] = {}  # the instances of a part have the same wires
 
@@ -87,7 +87,7 @@ class Wirer:
                 and item.revision == known.row.revision
                 and (copy.runs == item.revision_of(copy) or copy.device)
             }
-            # who receives must know a sender before it comes
+            # a receiver must know a sender's key before that connects
             planned = [each for each in wirings.values() if not each[0].device]
             for copy, wiring in planned:
                 await self._send(copy, {**wiring, "out": []})
@@ -103,7 +103,7 @@ class Wirer:
 
     async def _send(self, copy: Copy, wiring: dict[str, Any]) -> None:
         link, known = self._links.get(copy.address), (copy.id, bool(wiring["out"]))
-        # an order that came meanwhile disconnects the wires again; it is told after that
+        # a newer order disconnects the wires again; the update is sent after it
         if link is None or copy.phase != "running" or self._was_told(copy, wiring):
             return
         self._told[known] = copy.epoch, wiring
@@ -114,12 +114,11 @@ class Wirer:
             logger.warning("Cannot connect the wires of %s: %s", copy.id, error)
 
     def forget(self, name: str) -> None:
-        """Drop what is known of a deployment that was removed."""
+        """Drop the state of a removed deployment."""
         self._told = {
             key: told for key, told in self._told.items() if deployment_of(key[0]) != name
         }
         self._locks.pop(name, None)
 
     async def close(self) -> None:
-        """Tell no more."""
         await self._tasks.close()

@@ -1,8 +1,9 @@
-"""Where the wires between the copies of a deployment lead, as the server tells the workers.
+"""Computes a replica's wiring: the peers of its wires to and from other replicas.
 
-``{"out": [{"crossing", "peers", "key"}], "in": [CROSSING], "senders": {KEY: WORKER}}`` is what a
-copy needs to know; it comes with its start, and again whenever another copy has moved. A crossing
-to a canary also has ``slots``. `backlogs` adds ``created`` and ``backlog_epoch`` to each way out.
+The format is ``{"out": [{"crossing", "peers", "key"}], "in": [CROSSING], "senders": {KEY:
+WORKER}}``. It is sent with the start order, and again whenever another replica moves. A crossing to
+a canary also has ``slots``. `backlogs` adds ``created`` and ``backlog_epoch`` to each ``out``
+entry.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ def wiring_of(
     workers: Mapping[str, WorkerCard],
     split: Split | None = None,
 ) -> Json:
-    """Return what a copy has to know of its wires.
+    """Return a replica's wiring.
 
     Args:
         copy: Its id.
@@ -49,7 +50,7 @@ def wiring_of(
             key = copies[0].part.placement.partition_key if copies and copies[0].part else ""
             key = TO_ALL if crossing.to_all else key
             peers = [_peer(c, workers) for c in copies]
-            if key in ("", TO_ALL):  # any copy will do, or each: none waits for one that is away
+            if key in ("", TO_ALL):  # any replica, or all of them: do not wait for an absent one
                 peers = [peer for peer in peers if peer is not None]
             found["out"].append({"crossing": asdict(crossing), "peers": peers, "key": key})
         if crossing.to == mine:
@@ -76,7 +77,7 @@ def receivers_of(
 def _shifted(
     copy: Copy, item: Item, crossing: Crossing, workers: Mapping[str, WorkerCard], split: Split
 ) -> Json:
-    """Return where a shift leads: to the canary, or back to the copy that has it."""
+    """Return the ``out`` entry of a canary split: to the canary, or back to the sender."""
     peers = [_peer(c, workers) for c in item.wanted() if partition_of(c.id) == crossing.to]
     if split.is_recalled:
         own = _peer(copy, workers)
@@ -94,5 +95,5 @@ def _peer(copy: Copy, workers: Mapping[str, WorkerCard]) -> list[Any] | None:
 
 
 def unled(wiring: Json) -> Json:
-    """Return a wiring whose messages wait: the other ends must know a sender before it comes."""
+    """Return a wiring without peers, so that messages wait until receivers know the sender."""
     return {**wiring, "out": [{**out, "peers": []} for out in wiring["out"]]}

@@ -1,1 +1,1 @@
-"""The one address of all deployments: its port, the routing table, and the way to the workers."""
+"""The HTTP gateway of all deployments: its ports, routing table and request forwarding."""

@@ -1,4 +1,4 @@
-"""The routes that a flow will serve, read from its document before it runs; no I/O."""
+"""The gateway's routing table, and the routes that a flow's document declares. No I/O."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""The ports of a gateway: ``http_port`` where it can be had, or else a stable port of its own.
+"""The gateway's ports: ``http_port`` if it is available, otherwise a stable fallback port.
 
-A server never takes the port of another. If a different server or program has the default port
-when it is first needed, this server leaves that port alone for good. If only a run has it, the
-server takes it when the run ends. The spaces of a hub start out on ports of their own.
+A server never takes the port of another. If a different server or program has the default port when
+it is first needed, this server never uses that port. If only a run has it, the server takes it when
+the run ends. The spaces of a hub start on fallback ports.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ logger = logging.getLogger(__name__)
 
 @dataclass(slots=True)
 class GatewayState:
-    """What a gateway keeps across restarts, in ``gateway.json`` in the state folder.
+    """The gateway's persistent state, in ``gateway.json`` in the state folder.
 
     Attributes:
         uses_default_port: Whether the default port is this server's; None until it is needed.
@@ -67,7 +67,7 @@ class Ports:
         *,
         is_space: bool,
     ) -> None:
-        """Listen nowhere yet.
+        """Create the object without opening a port.
 
         Args:
             settings: The address and port to prefer.
@@ -96,7 +96,7 @@ class Ports:
 
     @property
     def is_configured(self) -> bool:
-        """Whether somebody has set ``http_port``."""
+        """Whether ``http_port`` was set explicitly."""
         return "http_port" in self.settings.model_fields_set
 
     @property

@@ -48,14 +48,14 @@ CHECK_S = 1.0
 """How often the gateway looks for a port that has become free, and for a ``vgd serve``."""
 
 BATCH_S = 0.2
-"""News from other machines is taken up together, because an update looks at every worker."""
+"""Changes from other machines are batched, because an update scans every worker."""
 
 logger = logging.getLogger(__name__)
 
 
 @dataclass(slots=True)
 class Addresses:
-    """Where a deployment answers.
+    """The URLs of a deployment.
 
     Attributes:
         urls: As in the deployment's JSON.
@@ -68,7 +68,7 @@ class Addresses:
     faults: list[Fault] = field(default_factory=list)
 
     def note(self, text: str, *, fix: str = "") -> None:
-        """Add a note, or a fault if somebody has to fix it."""
+        """Add a note, or a fault if the user has to fix it."""
         if fix:
             self.faults.append(Fault("", "", "", "not-started", f"{text} {fix}"))
         else:
@@ -206,7 +206,7 @@ class Gateway:
         return await asyncio.to_thread(declared_routes, flow, placement, environment, self._root)
 
     def notice(self, name: str) -> None:
-        """Follow a deployment whose replicas have changed their phase."""
+        """Update the routes after a deployment's replicas have changed phase."""
         has_rows = any(row.deployment == name for row in self._table.rows)
         if has_rows or self._declared.get(name) or any(map(self._served, self._copies(name))):
             self._update()
@@ -418,7 +418,7 @@ class Gateway:
             is_ceded=self._is_main_ceded(ports),
         )
 
-    # what people see
+    # URLs and notes for users
 
     @property
     def origin(self) -> str:
@@ -429,13 +429,13 @@ class Gateway:
         return ports.origin if ports and ports.port else ""
 
     def base_of(self, name: str) -> str:
-        """Return the URL below which a deployment answers; empty when the gateway cannot help."""
+        """Return a deployment's base URL; empty if the gateway cannot serve it."""
         if not self.origin or self._old_worker_of(name) is not None:
             return ""
         return self.origin + qualified_prefix(name)
 
     def describe(self, name: str) -> Addresses:
-        """Return where a deployment answers."""
+        """Return a deployment's URLs, with notes and faults."""
         addresses = Addresses()
         rows = [
             r for r in self._table.rows if r.deployment == name and r.is_wanted and r.route.kind

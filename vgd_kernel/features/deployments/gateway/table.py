@@ -50,11 +50,17 @@ def qualified_prefix(deployment: str) -> str:
 class Table:
     """The routes of all deployments.
 
+    A route belongs to the deployment that claimed it first. A second claim is refused, with three
+    exceptions: the two are stages of one flow, they require different workers (each of which may
+    serve the route on its own port), or both already had the route. The later one is then reached
+    below its qualified prefix, ``/@NAME``, which works for every deployment.
+
     Attributes:
         rows: Oldest claim first.
     """
 
     def __init__(self, rows: Iterable[Row] = (), order: Sequence[str] = ()) -> None:
+        """Sort rows by ``order``, the keys of earlier claims; new claims come last."""
         rank = {key: number for number, key in enumerate(order)}
         self.rows = sorted(rows, key=lambda row: rank.get(row.key, len(rank)))
         self._owners: dict[str, Row | None] = {}

@@ -1,4 +1,4 @@
-"""The fitness node: what a deployed flow is judged by."""
+"""The fitness node, which defines the metrics that evaluate a deployed flow."""
 
 from __future__ import annotations
 
@@ -162,7 +162,7 @@ class Fitness(Node):
 def _number(result: Any) -> float | None:
     if result is UNDEFINED or result is None:
         return None
-    if getattr(result, "shape", None) == ():  # NumPy's truth values are no numbers
+    if getattr(result, "shape", None) == ():  # NumPy booleans are not `Real`
         result = result.item()
     if not isinstance(result, Real) or not abs(float(result)) < _LARGEST:
         raise TypeError(f"the result must be a finite number or a boolean, but got {result!r:.60}")
