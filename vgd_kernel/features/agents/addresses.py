@@ -1,4 +1,4 @@
-"""Addresses of calls: one way to name a target, whatever its protocol.
+"""Parses the address of an outgoing call, which has the same form in every protocol.
 
     https://api.example.com/orders       an HTTP request
     mqtt://broker/sensors/door?qos=1     a message to a topic
@@ -20,7 +20,7 @@ from vgd_kernel.model.guard import hosts_named
 from vgd_kernel.model.hosts import is_loopback
 
 LONGEST = 8192
-"""Characters; web servers take no longer request line."""
+"""Maximum characters of an address; web servers accept no longer request line."""
 
 _OVER_HTTP = ("mcp", "a2a")
 _PROTOCOLS = {"https": "http", "mqtts": "mqtt"}
@@ -29,7 +29,7 @@ _SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://")
 
 
 class AddressError(FlowError):
-    """A text that names no target."""
+    """The string is not a valid address."""
 
     code = "EADDRESS"
 
@@ -50,14 +50,10 @@ class Address:
 
     @classmethod
     def parse(cls, text: str, *, protocol: str = "") -> Address:
-        """Read an address.
-
-        Args:
-            text: See the module.
-            protocol: What a plain ``http(s)://`` address is taken for.
+        """Parse an address; a plain ``http(s)://`` one is assigned to ``protocol``, if given.
 
         Raises:
-            AddressError: It is none.
+            AddressError: It is invalid.
         """
         text = text.strip()
         scheme = _SCHEME.match(text)
@@ -90,7 +86,7 @@ class Address:
         return cls(_PROTOCOLS.get(name, name), f"{carrier or name}://{rest}", operation)
 
     def join(self, text: str) -> Address:
-        """Return a whole address as it is; ``PATH`` or ``#OPERATION`` is put behind this one.
+        """Resolve ``PATH`` or ``#OPERATION`` against this address; absolute ones are kept.
 
         Raises:
             AddressError: It is no address.
@@ -103,7 +99,7 @@ class Address:
 
     @property
     def origin(self) -> str:
-        """Scheme, host and port: who gets credentials."""
+        """The scheme, host and port, to which credentials are scoped."""
         parts = urlsplit(self.url)
         host, port = parts.hostname or "", parts.port or _PORTS.get(parts.scheme)
         host = f"[{host}]" if ":" in host else host
@@ -116,11 +112,10 @@ class Address:
 
     @property
     def place(self) -> tuple[str, str]:
-        """What one connection serves: an MCP server or agent, else a whole origin."""
+        """The scope of one connection: an MCP server or agent, otherwise an origin."""
         return self.protocol, self.url if self.protocol in _OVER_HTTP else self.origin
 
     def __str__(self) -> str:
-        """Return a text that `parse` reads."""
         scheme = self.url.partition(":")[0]
         prefix = "" if _PROTOCOLS.get(scheme, scheme) == self.protocol else f"{self.protocol}+"
         return prefix + self.url + (f"#{self.operation}" if self.operation else "")

@@ -1,4 +1,4 @@
-"""Calls to other services, in any protocol: what is asked, what comes back, what can go wrong.
+"""Protocol-independent types for outgoing calls: targets, calls, replies and errors.
 
 A protocol is a `Connection`. Everything around it stands once, in the router
 (`agents.router`): credentials, time-out, retries, circuit breaker, trace, dead letters.
@@ -23,8 +23,8 @@ from vgd_kernel.model.secrecy import redact
 MEGABYTE = 1024 * 1024
 
 Outcome = Literal["unsent", "unknown", "refused"]
-"""What a failure means for the target: it has done nothing and may recover; it may have done the
-work; or it has answered, and will say the same again."""
+"""The effect of a failed call. ``unsent``: the target did nothing and may recover. ``unknown``: it
+may have done the work. ``refused``: it responded, and a retry would get the same response."""
 
 
 class CallFailedError(CallError):
@@ -41,7 +41,6 @@ class CallFailedError(CallError):
     def __init__(
         self, text: str, code: str, outcome: Outcome = "refused", retry_after_s: float = 0.0
     ) -> None:
-        """Keep the text, without secrets, and what belongs to it."""
         super().__init__(redact(text))
         self.code = code
         self.outcome = outcome
@@ -49,13 +48,12 @@ class CallFailedError(CallError):
         self.cause: dict[str, Any] = {}
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """Let it be copied and pickled."""
         return type(self), (str(self), self.code), self.__dict__
 
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """Who calls.
+    """The credentials for a target.
 
     Attributes:
         kind: ``token`` (bearer), ``key`` (in a header), ``password``, ``client`` (OAuth client
@@ -75,14 +73,12 @@ class Login:
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """Whom a connection leads to, and on what terms.
+    """The destination and settings of a connection.
 
     Attributes:
-        address: Where.
-        login: As whom.
-        policy: How patiently.
-        tls: Returns an ``ssl.SSLContext``; None: the usual checks.
-        options: What only its protocol understands.
+        policy: Timeout, retries and limits.
+        tls: Returns an ``ssl.SSLContext``; None selects the default verification.
+        options: Protocol-specific settings.
     """
 
     address: Address
@@ -94,16 +90,14 @@ class Target:
 
 @dataclass(slots=True)
 class Call:
-    """One call, through all its attempts.
+    """One outgoing call, shared by all its attempts.
 
     Attributes:
-        address: What is called.
-        payload: What is sent.
-        options: What only its protocol understands, such as ``method``.
-        on_piece: Takes parts of the answer as they come: payload and kind.
-        key: Random; the same in every attempt, so that a target can recognise a repetition.
-        trace: ``traceparent`` and ``tracestate`` of the present attempt.
-        notes: What a connection wants to remember from one attempt to the next.
+        options: Protocol-specific settings, such as ``method``.
+        on_piece: Receives the payload and kind of each streamed chunk.
+        key: A random idempotency key, the same in every attempt.
+        trace: ``traceparent`` and ``tracestate`` of the current attempt.
+        notes: State that the connection carries between attempts.
     """
 
     address: Address
@@ -117,7 +111,7 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """What came back.
+    """The response to a call.
 
     Attributes:
         payload: The answer.
@@ -131,14 +125,14 @@ class Reply:
 
 
 class Site(Protocol):
-    """What a connection may use of its surroundings."""
+    """The services and credentials that the router provides to a connection."""
 
     @property
     def service(self) -> FindService:
         """Returns the platform's services, such as ``HttpClient``."""
 
     async def credentials(self) -> Mapping[str, str]:
-        """Return the headers that prove the target's `Login` now.
+        """Return the current authentication headers for the target's `Login`.
 
         Raises:
             CallFailedError: No token could be had.
@@ -149,7 +143,7 @@ class Site(Protocol):
 
 
 class Connection(Protocol):
-    """The way to one target in one protocol; serves several calls at once.
+    """A client for one target and protocol, which serves concurrent calls.
 
     It neither times out nor retries. What goes wrong is raised as `CallFailedError`.
     """
@@ -161,10 +155,10 @@ class Connection(Protocol):
         """Make one attempt."""
 
     def is_repeatable(self, call: Call) -> bool:
-        """Tell whether it is harmless when the target gets this call twice."""
+        """Return whether the target can safely receive this call twice."""
 
     async def close(self) -> None:
-        """Let go of everything, within a second."""
+        """Release all resources within a second."""
 
 
 Connect = Callable[[Target, Site], Connection]
@@ -172,7 +166,7 @@ Connect = Callable[[Target, Site], Connection]
 
 
 def too_large(target: Target) -> CallFailedError:
-    """Return the error for an answer beyond the limit."""
+    """Return the error for a response that exceeds the size limit."""
     return CallFailedError(
         f"The response is larger than {target.policy.most_bytes / MEGABYTE:g} MB. Request less "
         'data, or increase "Maximum response size" in the config node.',

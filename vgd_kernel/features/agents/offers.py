@@ -26,20 +26,20 @@ REQUESTS = "requests"
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """What is offered, and to whom.
+    """The settings of an offer.
 
     Attributes:
-        name: For people; `address_of` makes the address from it.
-        description: For the agent's card and for MCP clients.
-        nodes: Ids of the nodes that share a `Toolbox` or a `Material`.
-        protocols: Some of `PROTOCOLS`.
-        key: Callers send it, or a token that was made with it; empty: there is none.
-        is_public: Without a key, callers on other machines are let in too.
-        per_minute: Requests of one caller; 0: any number.
-        at_once: Calls that the flow works on at a time.
-        asks_caller: Questions to people and approvals go to the caller.
-        push_hosts: Hosts of the own network that may get push notifications.
-        own_url: Where a proxy makes the flows' port reachable; empty: as each request says.
+        name: The display name, from which `address_of` derives the address.
+        description: For the agent card and MCP clients.
+        nodes: IDs of the nodes that share a `Toolbox` or a `Material`.
+        protocols: A subset of `PROTOCOLS`.
+        key: Callers send it, or a token signed with it; may be empty.
+        is_public: Allow remote callers even without a key.
+        per_minute: The request limit per caller; 0 means no limit.
+        at_once: The limit of concurrent calls.
+        asks_caller: Questions and approvals go to the caller.
+        push_hosts: Private hosts that may receive push notifications.
+        own_url: The URL of the flows' port behind a proxy; if empty, it is taken from each request.
     """
 
     name: str
@@ -69,17 +69,14 @@ class Entrance(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Material:
-    """A resource or a prompt that a node shares.
+    """An MCP resource or prompt that a node shares.
 
     Attributes:
-        kind: Which of the two.
-        name: What clients call it.
-        description: What it is good for.
-        schema: Of its arguments.
-        timeout_s: How long the flow may take to make it.
-        output: Sends a message to the nodes that make it.
-        uri: Of a resource; an RFC 6570 template when it has ``{variables}``.
-        media_type: Of a resource; empty: by its content.
+        schema: The JSON Schema of its arguments.
+        timeout_s: How long the flow may take to produce it.
+        output: Sends a message to the nodes that produce it.
+        uri: A resource's URI; an RFC 6570 template when it has ``{variables}``.
+        media_type: A resource's media type; if empty, it is detected from the content.
     """
 
     kind: Literal["resource", "prompt"]

@@ -1,6 +1,6 @@
-"""The recent calls and the dead letters of a run, whichever nodes have them.
+"""Inspection queries for the recent calls and dead letters of all nodes in a run.
 
-Every answer is a list, so that those of the copies of a deployment can be joined.
+Every result is a list, so that the results of a deployment's replicas can be concatenated.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The router, as nodes see it: the one way out for calls in any protocol.
+"""The interface of the router, through which nodes make outgoing calls in any protocol.
 
 A config node opens a `Link` to its target; the nodes that use it call through their `Caller`::
 
@@ -37,7 +37,7 @@ class Link(Protocol):
         """
 
     def watch(self, on_change: Callable[[], None]) -> Callable[[], None]:
-        """Hear when the target has changed, such as its list of tools; return what ends that."""
+        """Subscribe to changes of the target, such as its tools; return the unsubscriber."""
 
     def try_now(self) -> None:
         """Let the next call through, even if the circuit is open."""
@@ -60,15 +60,15 @@ class Caller(Protocol):
         """Keep a message as a dead letter; the error's ``cause`` gets the id as ``letter``."""
 
     def lasting(self, msg: Message) -> Message:
-        """Return a copy of what the node's state can keep of a message, with its trace."""
+        """Return a copy of a message's serializable properties, with its trace context."""
 
     def show(self, text: str, *, is_problem: bool = False) -> None:
-        """Say something in the status, before the number of dead letters; empty: nothing."""
+        """Set the status text that precedes the dead letter count; empty clears it."""
 
 
 @runtime_checkable
 class Router(Protocol):
-    """The service."""
+    """The service that creates links and callers."""
 
     def link(self, target: Target, ctx: Context) -> Link:
         """Return a link that lasts until the node stops; it connects for its first call.
@@ -78,7 +78,7 @@ class Router(Protocol):
         """
 
     def visit(self, target: Target, service: FindService) -> AbstractAsyncContextManager[Link]:
-        """Return a link for a form, outside of any run: one attempt, and nobody is asked."""
+        """Return a link for a form, outside any run: one attempt, and no user prompts."""
 
     def caller(
         self, ctx: Context, send_again: Callable[[Message], Awaitable[Any]] | None = None

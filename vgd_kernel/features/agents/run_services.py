@@ -1,4 +1,4 @@
-"""What agent nodes ask their context for: outgoing calls and published tools."""
+"""Registers the run services for outgoing calls (`Router`) and published tools (`Offers`)."""
 
 from __future__ import annotations
 
@@ -23,14 +23,12 @@ def services(settings: Settings) -> dict[type, object]:
 
 
 def _router(settings: Settings) -> CallRouter:
-    """Return the way out for calls in any protocol."""
     from vgd_kernel.features.agents.routing.router import CallRouter
 
     return CallRouter(secrets_folder(settings) / "sign-ins")
 
 
 def _offers() -> Offers:
-    """Return the way in for callers of the flows in this process."""
     from vgd_kernel.features.agents.offering.service import FlowOffers
 
     return FlowOffers()

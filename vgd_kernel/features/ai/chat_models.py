@@ -1,4 +1,4 @@
-"""Language models as nodes see them.
+"""The interface between nodes and language models: settings, client, replies and usage.
 
 A *chat model* node shares a `ModelClient`::
 
@@ -80,7 +80,6 @@ class ModelError(PeerError):
     """
 
     def __init__(self, text: str, *, code: str, is_heard: bool = False) -> None:
-        """Keep the text and the code."""
         super().__init__(text)
         self.code = code
         self.is_heard = is_heard
@@ -94,7 +93,7 @@ class BudgetError(FlowError):
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """What answers took; ``+`` adds them up.
+    """The tokens, cost and time of model responses; ``+`` adds them up.
 
     Attributes:
         cost: Money, in the currency of the prices; None when a price is unknown.
@@ -113,7 +112,6 @@ class Usage:
     is_estimate: bool = False
 
     def __add__(self, other: Usage) -> Usage:
-        """Return the sum."""
         return Usage(
             self.input_tokens + other.input_tokens,
             self.output_tokens + other.output_tokens,
@@ -153,7 +151,7 @@ class Reply:
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """What all models of a flow may use together in a period (UTC); 0 means no limit."""
+    """The spending limit for all models of a flow in a period (UTC); 0 means no limit."""
 
     money: float = 0.0
     tokens: int = 0
@@ -162,7 +160,7 @@ class Budget:
 
 @dataclass(frozen=True, slots=True)
 class ModelSettings:
-    """How a model is reached and asked; the help of the *chat model* node explains the fields."""
+    """A model's connection and request settings; the *chat model* help explains them."""
 
     provider: Provider
     model: str = ""
@@ -209,7 +207,7 @@ class ModelClient(Protocol):
 
     @property
     def at_once(self) -> int:
-        """Most requests under way at the same time."""
+        """The maximum number of concurrent requests."""
 
     async def ask(
         self,

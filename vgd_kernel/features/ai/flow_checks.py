@@ -10,7 +10,7 @@ from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.expand import expand
 
 NEED_KEY = ("openai", "anthropic", "azure", "gemini", "openrouter")
-"""Providers that answer nobody without a key."""
+"""Providers that require an API key."""
 
 
 def check(view: View) -> Iterator[Problem]:

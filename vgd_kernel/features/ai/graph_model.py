@@ -1,4 +1,4 @@
-"""Graphs: the part of a flow that a ``langgraph`` node runs step by step.
+"""Finds the nodes that form a drawn ``langgraph`` graph, and turns their wires into edges.
 
 The steps are the nodes that it leads to inside its group, or else its subflow or tab. They stay
 nodes of the run, with their counters, statuses and breakpoints, but the wires between them become
@@ -28,7 +28,7 @@ Source = Literal["drawn", "import", "code"]
 
 @dataclass(frozen=True, slots=True)
 class GraphSettings:
-    """What a ``langgraph`` node says; see its fields."""
+    """The settings of a ``langgraph`` node; see its fields."""
 
     source: Source
     graph: str
@@ -52,7 +52,7 @@ class Graphs(Protocol):
     """Runs graphs by LangGraph."""
 
     def open(self, ctx: Context, settings: GraphSettings) -> Receive:
-        """Take up the threads of a node, and return what begins one with a message."""
+        """Restore a node's threads, and return the handler that starts one for a message."""
 
 
 def is_drawn(entry: Mapping[str, Any]) -> bool:
@@ -61,7 +61,7 @@ def is_drawn(entry: Mapping[str, Any]) -> bool:
 
 
 def source_of(entry: Mapping[str, Any]) -> str:
-    """Return where the graph of a node comes from; its other fields tell when it does not say."""
+    """Return the source of a node's graph, inferred from its other fields if it is unset."""
     implied = "import" if entry.get("graph") else "code" if entry.get("code") else "drawn"
     return str(entry.get("source") or implied)
 
@@ -153,7 +153,7 @@ def _end(step: Entry, graph: str, port: int, exits: list[str]) -> Entry:
 
 
 def side_entrances(flow: Expanded) -> Iterator[Problem]:
-    """Yield a finding for each wire that leads into a graph past its ``langgraph`` node."""
+    """Yield a warning for each wire that enters a graph without passing its start."""
     for start, shape in find_graphs(flow).items():
         for id, entry in flow.nodes.items():
             if id in shape.edges or entry.get("d"):

@@ -1,1 +1,1 @@
-"""The protocols that come with the router, as a client: HTTP, MQTT, MCP and A2A."""
+"""The router's built-in protocol clients: HTTP, MQTT, MCP and A2A."""

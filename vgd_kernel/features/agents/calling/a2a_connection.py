@@ -1,12 +1,12 @@
-"""``a2a://``: an agent, by the official SDK; JSON-RPC or HTTP+JSON, versions 1.0 and 0.3.
+"""The client for ``a2a://`` addresses: A2A 1.0 and 0.3 over JSON-RPC or HTTP+JSON, using the SDK.
 
-Without an operation the payload is sent as a message, and its task is followed until it ends or
-needs input. An attempt that breaks after the task is known goes on with that task. The operations
-``task:ID`` and ``cancel:ID`` follow and cancel a task, ``card`` returns the card.
+Without an operation, the payload is sent as a message, and its task is followed until it finishes
+or needs input. Once the task ID is known, a retry resumes that task. The operations ``task:ID`` and
+``cancel:ID`` follow and cancel a task, and ``card`` returns the agent card.
 
-Options of a call: ``contextId`` and ``taskId`` of the message; ``push`` (``url``, ``token``);
-``patience_s``, after which a task that is still at work is returned as it is; ``said``, characters
-that need not come as pieces again. Pieces: ``text``, and ``task`` whenever the state changes.
+Call options: ``contextId`` and ``taskId`` of the message; ``push`` (``url``, ``token``);
+``patience_s``, after which an unfinished task is returned; ``said``, the number of characters
+already streamed. Chunks are ``text``, and ``task`` on each state change.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ CARD_PATH = ".well-known/agent-card.json"
 BINDINGS = ["JSONRPC", "HTTP+JSON"]
 
 _FIRST_LOOK_S, _LAST_LOOK_S = 0.02, 2.0
-"""Pauses between looks at a task of an agent that does not stream; they double."""
+"""Polling intervals for an agent that does not stream; they double."""
 
 _FAILED = ("failed", "rejected", "canceled")
 
@@ -53,7 +53,6 @@ class A2aConnection:
     """Implements `vgd_kernel.features.agents.calls.Connection`."""
 
     def __init__(self, target: Target, site: Site) -> None:
-        """Fetch nothing yet."""
         self._target = target
         self._site = site
         self._opening = asyncio.Lock()
@@ -62,7 +61,7 @@ class A2aConnection:
         self._is_card_stale = True
 
     async def open(self) -> None:
-        """Read the card: at first, and again after the agent could not be reached."""
+        """Fetch the agent card on first use, and again after a connection failure."""
         async with self._opening:
             if not self._is_card_stale:
                 return
@@ -113,12 +112,11 @@ class A2aConnection:
             raise _wrong_card("The agent card has no supported protocol version") from None
 
     def is_repeatable(self, call: Call) -> bool:
-        """Tell whether a further attempt would send no second message."""
+        """Return whether a retry is safe, because it would not send the message again."""
         view = call.notes.get("view")
         return bool(call.address.operation or (view and view.task.id))
 
     async def call(self, call: Call) -> Reply:
-        """Make one attempt."""
         assert self._agent is not None, "it was opened"
         card, client = self._agent
         operation, _, id = call.address.operation.partition(":")
@@ -147,7 +145,6 @@ class A2aConnection:
         return Reply(view.answer(), {"task": task, "untrusted": True})
 
     async def close(self) -> None:
-        """Close all connections."""
         if self._http is not None:
             await self._http.aclose()
 
@@ -212,7 +209,7 @@ class _Following:
         self._tell(self._view.take_task(await self._client.get_task(request)))
 
     async def _read(self, events: AsyncIterator[types.StreamResponse]) -> None:
-        """Read events until the task rests or, once it is known, the patience is over."""
+        """Read events until the task finishes, needs input, or ``patience_s`` elapses."""
         view, loop = self._view, asyncio.get_running_loop()
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(None) as patience, contextlib.aclosing(events):  # type: ignore[type-var]  # a generator

@@ -1,4 +1,4 @@
-"""What is known of an A2A task, put together from the events of its agent; pure."""
+"""Builds the client's view of an A2A task from the agent's events, without I/O."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ _AT_WORK = ("unspecified", "submitted", "working")
 
 
 class TaskView:
-    """One task, or the one message with which an agent answers without a task.
+    """An A2A task, or the single message of an agent that responds without a task.
 
     Attributes:
-        task: As far as it is known.
-        message: The answer, when there is no task.
-        size_bytes: Of its artifacts.
-        answered: The status that asked for the input that was sent. Agents go on showing it for a
-            while, and it must not be taken for their next question.
+        task: The last known state.
+        message: The response, when there is no task.
+        size_bytes: The total size of the artifacts.
+        answered: The input-required status that was already answered. Agents keep reporting it for
+            a while, and it must not be mistaken for their next question.
     """
 
     def __init__(self, id: str = "", *, said: int = 0) -> None:
-        """Begin with the id, if known, and how many characters have gone out as pieces."""
+        """Start with the ID, if known; ``said`` counts the characters already streamed."""
         self.task = Task(id=id)
         self.message: Message | None = None
         self.size_bytes = 0
@@ -41,12 +41,12 @@ class TaskView:
 
     @property
     def is_at_work(self) -> bool:
-        """Whether it goes on without us."""
+        """Whether the task is still running and needs no input."""
         return self.state in _AT_WORK
 
     @property
     def remark(self) -> str:
-        """What the agent says about the state: progress, a question, or why it failed."""
+        """The status message: progress, a question, or the reason for a failure."""
         return _text(self.task.status.message.parts)
 
     def take(self, event: StreamResponse) -> str:
@@ -67,7 +67,7 @@ class TaskView:
         return ""
 
     def take_task(self, task: Task) -> str:
-        """Take the whole task anew; return the text that is new with it."""
+        """Replace the task with a full snapshot; return the text not yet streamed."""
         self.task = task
         if task.status == self.answered:
             task.status.CopyFrom(TaskStatus(state=TaskState.TASK_STATE_SUBMITTED))
@@ -84,7 +84,7 @@ class TaskView:
             self.task.artifacts.append(artifact)
         elif is_appended:
             known.parts.extend(artifact.parts)
-        else:  # pieces cannot be taken back; the end has the right text
+        else:  # streamed chunks cannot be retracted; the final result has the right text
             known.CopyFrom(artifact)
             return ""
         text = _text(artifact.parts)
@@ -92,7 +92,7 @@ class TaskView:
         return text
 
     def answer(self) -> Any:
-        """Return the artifacts, else the agent's words: as text, one value, or a list."""
+        """Return the artifacts, or else the status message, as a string, value or list."""
         groups = [artifact.parts for artifact in self.task.artifacts]
         if self.state != "completed" or not groups:
             groups = [(self.message or self.task.status.message).parts]
@@ -102,7 +102,7 @@ class TaskView:
         return values[0] if len(values) == 1 else values
 
     def to_json(self) -> dict[str, Any]:
-        """Return what a message says of it."""
+        """Return the value of ``msg.task``."""
         task = self.task
         artifacts = [{"name": each.name, "parts": _values(each.parts)} for each in task.artifacts]
         about = {"id": task.id, "contextId": task.context_id, "state": self.state}
@@ -133,7 +133,7 @@ def _values(parts: Iterable[Part]) -> list[Any]:
 
 
 def whole_numbers(value: Any) -> Any:
-    """Return whole numbers as such; Protocol Buffers know only doubles."""
+    """Convert integral floats to ints, because Protocol Buffers values are all doubles."""
     if isinstance(value, dict):
         return {key: whole_numbers(item) for key, item in value.items()}
     if isinstance(value, list):

@@ -1,4 +1,4 @@
-"""``http://`` and ``https://``, by the client of *http request*.
+"""The client for ``http(s)://`` addresses, built on that of the *http request* node.
 
 Options of a call: ``method`` (POST) and ``headers``.
 """
@@ -20,7 +20,6 @@ class HttpConnection:
     """Implements `vgd_kernel.features.agents.calls.Connection`."""
 
     def __init__(self, target: Target, site: Site) -> None:
-        """Open nothing yet."""
         self._target = target
         self._site = site
         self._session: HttpSession = http_session(site.service)
@@ -29,7 +28,7 @@ class HttpConnection:
         """Do nothing: the session connects as requests need it."""
 
     def is_repeatable(self, call: Call) -> bool:
-        """Tell whether the method is idempotent."""
+        """Return whether the method is idempotent."""
         return _method(call) in _IDEMPOTENT
 
     async def call(self, call: Call) -> Reply:
@@ -47,7 +46,7 @@ class HttpConnection:
             call.address.url,
             dict(headers.values()),
             body,
-            timeout_s=target.policy.timeout_s + 1,  # the router's comes first
+            timeout_s=target.policy.timeout_s + 1,  # the router's timeout fires first
             follow=target.login.kind != "key",  # a key would go along to any other host
             tls=target.tls() if target.tls else None,
             most_bytes=target.policy.most_bytes,
@@ -65,7 +64,6 @@ class HttpConnection:
         return Reply(payload, {"statusCode": answer.status, "responseHeaders": answer.headers})
 
     async def close(self) -> None:
-        """Close the session."""
         await self._session.close()
 
 

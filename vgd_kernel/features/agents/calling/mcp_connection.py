@@ -1,4 +1,4 @@
-"""``mcp://``: tools, resources and prompts of a server, by the official SDK.
+"""The client for ``mcp://`` addresses: tools, resources and prompts, using the SDK.
 
 The operation of an address is the name of a tool, ``resource:URI``, ``prompt:NAME``, or
 ``list:tools``, ``list:resources``, ``list:prompts``. The payload holds the arguments.
@@ -29,7 +29,7 @@ from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site,
 from vgd_kernel.features.agents.routing.link import RouterLink
 
 FRESH_S = 60.0
-"""How long a list of tools is believed; not every server says when it changes."""
+"""How long the tool list is cached; not every server reports changes."""
 
 _READING = ("resource", "prompt", "list")
 
@@ -38,11 +38,10 @@ class McpConnection:
     """Implements `vgd_kernel.features.agents.calls.Connection`."""
 
     def __init__(self, target: Target, site: Site) -> None:
-        """Start nothing yet."""
         self._target = target
         self._link = cast("RouterLink", site)
         self._session: McpSession | None = None
-        self._turn = asyncio.Lock()  # of connecting and listing
+        self._turn = asyncio.Lock()  # serializes connecting and listing
         self._tools: ToolList | None = None
         self._fresh_until_s = 0.0
         self._refreshing: asyncio.Task[None] | None = None
@@ -70,13 +69,12 @@ class McpConnection:
         return session.has_ended or is_stuck
 
     def is_repeatable(self, call: Call) -> bool:
-        """Tell whether it only reads, or the tool says that it is harmless."""
+        """Return whether no tool has run yet, or the tool is read-only or idempotent."""
         operation = call.address.operation
         is_harmless = self._tools is not None and self._tools.is_repeatable(operation)
         return is_harmless or not call.notes.get("has_run")
 
     async def call(self, call: Call) -> Reply:
-        """Make one attempt."""
         session = self._session
         assert session is not None, "it was opened"
         kind, colon, name = call.address.operation.partition(":")
@@ -93,7 +91,6 @@ class McpConnection:
             return Reply(await self._list(client, name), is_cached=is_cached)
 
     async def close(self) -> None:
-        """End the session."""
         if self._refreshing is not None:
             self._refreshing.cancel()
         if self._session is not None:
@@ -104,7 +101,7 @@ class McpConnection:
         tools = await self._listed(client)
         try:
             tools.check_arguments(name, arguments)
-        except CallFailedError:  # the list may have changed without a word
+        except CallFailedError:  # the list may have changed without a notification
             self._fresh_until_s = 0.0
             (tools := await self._listed(client)).check_arguments(name, arguments)
 
@@ -143,10 +140,10 @@ class McpConnection:
         raise CallFailedError(text, "EADDRESS")
 
     async def _listed(self, client: Client) -> ToolList:
-        """Return the tools, listed anew if they may have changed; a change is announced."""
+        """Return the tools, refreshing a stale list and announcing any changes."""
         async with self._turn:
             if self._tools is None or time.monotonic() >= self._fresh_until_s:
-                self._fresh_until_s = time.monotonic() + FRESH_S  # a notice meanwhile undoes it
+                self._fresh_until_s = time.monotonic() + FRESH_S  # a notification resets it
                 try:
                     tools = ToolList(await listing(client.list_tools, "tools"))
                 except BaseException:
@@ -165,9 +162,9 @@ class McpConnection:
             self._refreshing = asyncio.get_running_loop().create_task(self._refresh())
 
     async def _refresh(self) -> None:
-        with contextlib.suppress(CallFailedError, TimeoutError):  # the next call will say it
+        with contextlib.suppress(CallFailedError, TimeoutError):  # the next call reports it
             while (session := self._session) is not None and not self._fresh_until_s:
-                await asyncio.sleep(0.1)  # one listing for a burst of notices, and no busy circle
+                await asyncio.sleep(0.1)  # debounces notifications and avoids a busy loop
                 async with asyncio.timeout(self._target.policy.timeout_s):
                     with self._explained(session, {}):
                         await self._listed(await session.client())
@@ -252,7 +249,7 @@ def _text(value: Any) -> str:
 
 
 def _value(blocks: list[dict[str, Any]]) -> Any:
-    """Return texts joined, a single picture or file as bytes, and a mixture as a list."""
+    """Return text blocks joined, a single image or file as bytes, and a mixture as a list."""
     values = [_block_value(block.get("resource", block)) for block in blocks]
     if all(isinstance(value, str) for value in values):
         return "\n".join(values)

@@ -1,7 +1,7 @@
-"""An MCP server as a child process, spoken to over its standard input and output.
+"""Runs an MCP server as a child process with the stdio transport.
 
-The SDK's own transport reads lines of any length, forgets why a process ended, and takes longer to
-stop than a run has.
+The SDK's transport has no limit on line length, does not report why a process exited, and stops
+more slowly than a run allows.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from vgd_kernel.system.process import PIPE, Process, descendants, kill_all, star
 from vgd_kernel.system.tasks import cancel_and_wait
 
 TOO_LARGE = -31999
-"""JSON-RPC code that stands in for an answer beyond the limit; outside of the reserved range."""
+"""JSON-RPC error code for an oversized response; outside the reserved range."""
 
 END_S = 0.3
-"""Time for a server to end by itself when its input is closed."""
+"""Grace period for a server to exit after its stdin is closed."""
 
 _CHUNK_BYTES = 256 * 1024
 _EDGE_BYTES = 200
@@ -38,10 +38,10 @@ _LAST_ID = re.compile(rb'"id"\s*:\s*(\d+)\s*(?:,\s*%b)?\}\s*$' % _VERSION)
 
 
 class ServerProcess:
-    """One start of a server.
+    """One process of an MCP server.
 
     Attributes:
-        ended: Why it is gone; None while it runs.
+        ended: The reason it exited; None while it runs.
     """
 
     def __init__(self, target: Target) -> None:
@@ -52,7 +52,7 @@ class ServerProcess:
 
     @contextlib.asynccontextmanager
     async def streams(self) -> AsyncIterator[tuple[Any, Any]]:
-        """Start it and give the SDK's streams; it ends with the block, with all its children.
+        """Start the server and yield the SDK's streams; on exit, stop its process tree.
 
         Raises:
             CallFailedError: It cannot be started.
@@ -163,7 +163,7 @@ async def _write(process: Process, leaving: MemoryObjectReceiveStream[SessionMes
 
 
 async def _end(process: Process) -> None:
-    """Close its input, as the protocol says; then kill it, and what launchers such as npx began."""
+    """Close stdin, as MCP specifies, then kill the process and its children (as of npx)."""
     assert process.stdin is not None
     family = await asyncio.to_thread(descendants, process.pid) if process.returncode is None else []
     process.stdin.close()

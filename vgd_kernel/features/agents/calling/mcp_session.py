@@ -1,4 +1,4 @@
-"""One session with an MCP server: its task, its list of tools, and what the server asks back."""
+"""A client session with an MCP server: transport selection, notifications and elicitation."""
 
 from __future__ import annotations
 
@@ -24,22 +24,22 @@ from vgd_kernel.model.guard import guard_of
 from vgd_kernel.system.tasks import cancel_and_wait
 
 MOST_PAGES = 100
-"""Of one listing; a server whose pages never end is not followed further."""
+"""Limit for one listing, in case a server paginates forever."""
 
 CLOSE_S = 0.8
-"""Time for an orderly end, with the DELETE of the session."""
+"""Time allowed for a clean shutdown, including the session's DELETE request."""
 
 
 class McpSession:
-    """The SDK's client must be entered and left by one task, so a session has its own.
+    """Owns the SDK's client in a dedicated task, because one task must enter and exit it.
 
-    It goes on connecting when the call that began it times out: a person may be signing in, or npx
-    downloading the server.
+    Connecting continues after the triggering call times out: a user may be signing in, or npx may
+    be downloading the server.
 
     Attributes:
         process: The server, when it is a child process.
-        opening: What happened on the wire while connecting.
-        began_s: When it was made, by `time.monotonic`.
+        opening: The HTTP exchange of the handshake.
+        began_s: Creation time, by `time.monotonic`.
         is_sse: It uses the older transport, whose responses all belong to ``opening``.
     """
 
@@ -86,11 +86,11 @@ class McpSession:
         return self._client
 
     def abandon(self) -> None:
-        """Begin to end it."""
+        """Start closing the session without waiting."""
         self._ending.set()
 
     async def close(self) -> None:
-        """End it, and a child process with it."""
+        """Close the session and stop its child process, if any."""
         self._ending.set()
         if self._client is not None or not self.is_connecting:
             await asyncio.wait((self._task,), timeout=CLOSE_S)
@@ -179,7 +179,7 @@ class McpSession:
             self._on_tools_changed()
 
     async def _listen(self, client: Client) -> None:
-        """Ask for changes of the tools; before 2026-07-28 they come unasked."""
+        """Subscribe to tool list changes; before 2026-07-28 no subscription is needed."""
         tools = client.server_capabilities.tools
         if tools is not None and tools.list_changed and self._link.ctx is not None:
             with contextlib.suppress(ListenNotSupportedError, SubscriptionLost, MCPError):
@@ -188,7 +188,7 @@ class McpSession:
                         self._on_tools_changed()
 
     async def _elicit(self, context: Any, params: Any) -> types.ElicitResult:
-        """Put a question of the server to a person."""
+        """Forward the server's elicitation request to the user."""
         assert self._link.inquiries is not None, "else the capability is not declared"
         ask, text = self._link.inquiries.ask, f"The MCP server asks: {params.message:.2000}"
         try:
@@ -232,7 +232,7 @@ async def _fill_in(
 
 
 async def listing(fetch: Callable[..., Awaitable[Any]], name: str) -> list[dict[str, Any]]:
-    """Return the items of all pages, as the protocol writes them."""
+    """Return the items of all pages as JSON data."""
     items, cursor = [], None
     for _ in range(MOST_PAGES):
         page = await fetch(cursor=cursor)

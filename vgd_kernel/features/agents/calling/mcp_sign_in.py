@@ -1,7 +1,7 @@
-"""OAuth as MCP prescribes it: a person signs in once, in a browser; the SDK renews the tokens.
+"""Interactive OAuth for MCP: the user signs in once in a browser, and the SDK refreshes tokens.
 
-The link is an open question of the config node. The browser comes back to the flows' port; where it
-cannot reach that, the person answers the question with the address that it was sent to.
+The sign-in link appears as an open question of the config node. The browser is redirected to the
+flows' port; if it cannot reach that port, the user pastes the redirect URL as the answer.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from vgd_kernel.model.network import HttpServer
 from vgd_kernel.system.tasks import cancel_and_wait
 
 PATIENCE_S = 600.0
-"""For a person; the SDK forgets a sign-in that was begun after ten minutes."""
+"""Sign-in timeout; the SDK discards a pending sign-in after ten minutes."""
 
 _PAGE_HEADERS = [(b"content-type", b"text/plain; charset=utf-8"), (b"cache-control", b"no-store")]
 
 
 def sign_in_auth(link: RouterLink) -> UserAuth:
-    """Return what authorises the requests of a link whose login is of the kind ``person``."""
+    """Return the request authenticator for a link whose login kind is ``person``."""
     login, url = link.target.login, link.target.address.url
     document = login.name if login.name.startswith("https://") else None
     client = None

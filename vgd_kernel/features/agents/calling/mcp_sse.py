@@ -14,7 +14,7 @@ FALLBACK_STATUSES = (400, 404, 405)
 
 
 class _Watched(httpx2.AsyncByteStream):
-    """A body that reports its end."""
+    """A response body that calls back when it ends."""
 
     def __init__(self, stream: httpx2.AsyncByteStream, on_end: Callable[[], None]) -> None:
         self._stream = stream

@@ -1,4 +1,4 @@
-"""The tools that an MCP server lists, and whether values are as their schemas say; pure."""
+"""Validates arguments and results against the schemas of an MCP server's tools."""
 
 from __future__ import annotations
 
@@ -13,19 +13,18 @@ from vgd_kernel.model.schemas import Validator
 
 
 class ToolList:
-    """One listing.
+    """One response to ``tools/list``.
 
     Attributes:
-        by_name: The tools, as the protocol writes them.
+        by_name: The tool definitions as JSON data.
     """
 
     def __init__(self, tools: Iterable[dict[str, Any]] = ()) -> None:
-        """Take the tools."""
         self.by_name = {tool["name"]: tool for tool in tools}
         self._validators: dict[tuple[str, str], Validator] = {}
 
     def changes_since(self, before: ToolList) -> str:
-        """Return which tools came, went and changed, for a log; empty when none did."""
+        """Describe added, removed and changed tools for the log; empty if there are none."""
         old, new = before.by_name, self.by_name
         names = {
             "added": new.keys() - old.keys(),
@@ -35,7 +34,7 @@ class ToolList:
         return "; ".join(f"{verb} {_some(group)}" for verb, group in names.items() if group)
 
     def is_repeatable(self, name: str) -> bool:
-        """Tell whether a tool says that it only reads, or that a second call changes nothing."""
+        """Return whether a tool is annotated as read-only or idempotent."""
         hints = self.by_name.get(name, {}).get("annotations", {})
         return bool(hints.get("readOnlyHint") or hints.get("idempotentHint"))
 
@@ -52,7 +51,7 @@ class ToolList:
                 "ENOTOOL",
             )
         mismatch = self._mismatch(name, "inputSchema", arguments)
-        # null for an optional argument is how many say "none"; the server judges that
+        # many callers pass null for an omitted optional argument; the server decides
         present = {key: value for key, value in arguments.items() if value is not None}
         if mismatch and self._mismatch(name, "inputSchema", present):
             text = f"Invalid arguments ({mismatch}). Check the tool's schema."

@@ -1,4 +1,4 @@
-"""``mqtt://HOST/TOPIC`` and ``mqtts://``, by the client of *mqtt out*.
+"""The client for ``mqtt(s)://HOST/TOPIC`` addresses, built on that of *mqtt out*.
 
 The query may say ``qos`` (1), ``retain`` and ``reply``: wait for an answer on a response topic.
 MQTT 5 is tried first, then 3.1.1, which has neither trace context nor replies.
@@ -35,7 +35,7 @@ _QUERY: Mapping[str, Mapping[str, Any]] = {
 
 
 class _Session:
-    """One connection to a broker, not made again when it is lost: retries are the router's.
+    """One connection to a broker. It does not reconnect, because the router retries.
 
     Implements `vgd_kernel.model.mqtt.MqttListener`.
     """
@@ -81,7 +81,6 @@ class MqttConnection:
     """Implements `vgd_kernel.features.agents.calls.Connection`."""
 
     def __init__(self, target: Target, site: Site) -> None:
-        """Open nothing yet."""
         self._target = target
         self._site = site
         self._session: _Session | None = None
@@ -131,7 +130,7 @@ class MqttConnection:
             raise
 
     def is_repeatable(self, call: Call) -> bool:
-        """Tell whether QoS 1 was asked for, which means at least once, and no reply."""
+        """Return whether the call uses QoS 1 (at least once) and expects no reply."""
         return bool(call.notes.get("at_least_once"))
 
     async def call(self, call: Call) -> Reply:
@@ -179,7 +178,6 @@ class MqttConnection:
                 session.is_subscribed = True
 
     async def close(self) -> None:
-        """Disconnect."""
         session, self._session = self._session, None
         if session is not None:
             await session.client.close()

@@ -1,4 +1,4 @@
-"""Payloads as bytes and back, for protocols that carry any bytes."""
+"""Encodes and decodes payloads for protocols that carry raw bytes."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ def as_json(payload: Any) -> Any:
     """Return a payload as JSON data: a table as rows, bytes as Base64, NaN as null.
 
     Raises:
-        CallFailedError: It is none.
+        CallFailedError: It is not JSON serializable.
     """
     return msgspec.json.decode(_json_bytes(payload))
 
 
 def _json_bytes(payload: Any) -> bytes:
     try:
-        with contextlib.suppress(UnicodeEncodeError):  # half a character, as JavaScript cuts them
+        with contextlib.suppress(UnicodeEncodeError):  # lone surrogates from JavaScript
             return msgspec.json.encode(payload, enc_hook=_simpler)
         return msgspec.json.encode(well_formed(payload))
     except (TypeError, ValueError, RecursionError) as error:

@@ -1,7 +1,7 @@
-"""The HTTP client that the SDKs of MCP and A2A get: with credentials, trace and a size limit.
+"""The HTTP client for the MCP and A2A SDKs, with credentials, tracing and a size limit.
 
-The SDKs turn statuses and broken streams into errors that no longer say what happened. So an
-attempt opens an `exchange`, in which the client notes what went wrong on the wire.
+The SDKs wrap HTTP statuses and broken streams in errors that hide the cause. Each attempt therefore
+opens an `exchange`, in which the client records the underlying failure.
 """
 
 from __future__ import annotations
@@ -58,13 +58,13 @@ def _note(failure: CallFailedError | None) -> None:
 
 
 def _abort(failure: CallFailedError) -> httpx2.SSEError:
-    """Return the one error after which the SDKs give a request up and do not read it again."""
+    """Record a failure and return the one error type that the SDKs do not retry."""
     _note(failure)
     return httpx2.SSEError(str(failure))
 
 
 class _Limited(httpx2.AsyncByteStream):
-    """A body that is given up beyond the limit; of server-sent events each one counts alone."""
+    """A response body with a size limit, which applies per event to server-sent events."""
 
     def __init__(self, stream: httpx2.AsyncByteStream, target: Target, *, has_events: bool) -> None:
         self._stream = stream
@@ -90,13 +90,11 @@ class SiteAuth(httpx2.Auth):
     """Adds the router's credentials to each request."""
 
     def __init__(self, site: Site) -> None:
-        """Take who has them."""
         self._site = site
 
     async def async_auth_flow(
         self, request: httpx2.Request
     ) -> AsyncGenerator[httpx2.Request, httpx2.Response]:
-        """Send the request with them."""
         try:
             request.headers.update(await self._site.credentials())
         except CallFailedError as failure:
@@ -107,7 +105,7 @@ class SiteAuth(httpx2.Auth):
 async def open_client(
     target: Target, auth: httpx2.Auth, guard: Guard = NO_GUARD
 ) -> httpx2.AsyncClient:
-    """Return a client without time-outs and redirects; close it in the end."""
+    """Return a client without timeouts or redirects; the caller must close it."""
 
     async def before(request: httpx2.Request) -> None:
         try:
@@ -138,7 +136,7 @@ async def open_client(
             timeout=None,
             limits=httpx2.Limits(max_connections=None, max_keepalive_connections=32),
             event_hooks={"request": [before], "response": [after]},
-            trust_env=not target.address.is_local,  # a proxy is no way to this machine
+            trust_env=not target.address.is_local,  # bypass proxies for localhost
         )
 
     return await asyncio.to_thread(make)
@@ -156,7 +154,7 @@ def causes(error: BaseException | None) -> Iterator[BaseException]:
 
 
 def wire_failure(error: BaseException) -> CallFailedError | None:
-    """Return what an error of an SDK means if the network has caused it, else None."""
+    """Translate an SDK error that the network caused; return None for any other."""
     chain = list(causes(error))
     broken = next((each for each in chain if isinstance(each, httpx2.TransportError)), None)
     if broken is None:

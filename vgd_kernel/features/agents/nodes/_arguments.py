@@ -1,4 +1,4 @@
-"""Arguments of tools and prompts: the form for a schema, and the values for a message."""
+"""Builds forms from the schemas of MCP tools and prompts, and arguments from messages."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.model.js.mustache import compile_template, tokenize
 from vgd_kernel.model.tool_context import listed_names, missing_property
 
 MOST_FIELDS = 100
-"""Of a form; further arguments can come with the message."""
+"""Limit for one form; further arguments can come from the message."""
 
 _UNSET = "(from the message)"
 
@@ -83,10 +83,10 @@ def _drawn(name: str, part: Mapping[str, Any], is_required: bool) -> dict[str, A
 def fixed_arguments(
     ctx: Context, values: Mapping[str, Any], *, is_strict: bool = False
 ) -> Callable[[Message], dict[str, Any]]:
-    """Return what gives the arguments that a form has set, with their templates filled in.
+    """Return a function that renders the arguments set in the form for a message.
 
-    If it is strict, a call fails without its caller or a property that the agent lists: an empty
-    owner might mean every owner. Other missing variables are empty.
+    In strict mode, a call fails if its caller or a property that the agent lists is missing,
+    because an empty owner might match every owner. Other missing variables are empty.
     """
     missing: list[str] = []
 

@@ -1,4 +1,4 @@
-"""What the nodes that call share: several messages at once, pieces, and dead letters."""
+"""Base class and handler for nodes that call through the router."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ class Calling:
         node: CallingNode,
         prepare: Callable[[Message], Awaitable[tuple[Link, Call]]],
     ) -> None:
-        """Take what makes the call of a message."""
+        """``prepare`` builds the link and the call for a message."""
         self._ctx = ctx
         self._stream = node.stream
         self._prepare = prepare

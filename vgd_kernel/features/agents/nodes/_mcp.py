@@ -1,4 +1,4 @@
-"""What the nodes of an MCP server share: its link, its lists, and its tools for agents."""
+"""Helpers for the MCP client nodes: the server field, listings, and tools for agents."""
 
 from __future__ import annotations
 
@@ -48,14 +48,9 @@ async def list_for_form(server: str, what: str, service: FindService) -> list[di
 
 
 class ServerTools:
-    """What an ``mcp server`` shares; implements `vgd_kernel.model.tools.Toolbox`.
-
-    Attributes:
-        link: To the server.
-    """
+    """The object that an ``mcp server`` shares; implements `vgd_kernel.model.tools.Toolbox`."""
 
     def __init__(self, ctx: Context, link: Link, *, prefix: str, trusts_hints: bool) -> None:
-        """Take the server's context and link, and how its tools appear to agents."""
         self.link = link
         self._prefix = prefix
         self._trusts_hints = trusts_hints
@@ -106,7 +101,7 @@ class ServerTools:
 
 
 class _ListedTool(Tool):
-    """A tool whose schema is a stranger's, and may be broken."""
+    """A tool whose schema comes from a remote server and may be invalid."""
 
     def check(self, arguments: Any) -> None:
         """Check that the arguments are an object; the connection checks them by the schema."""

@@ -1,4 +1,4 @@
-"""What the nodes of an A2A agent share: its link, its push notifications, and it as a tool."""
+"""A remote A2A agent: its link, its push notification endpoint, and its use as a tool."""
 
 from __future__ import annotations
 
@@ -25,17 +25,15 @@ _SCHEMA = {
 
 
 class RemoteAgent:
-    """What an ``a2a agent`` shares; implements `vgd_kernel.model.tools.Toolbox`.
+    """The object that an ``a2a agent`` shares; implements `vgd_kernel.model.tools.Toolbox`.
 
     Attributes:
-        link: To the agent.
-        look_every_s: Longest pause between two looks at a task.
-        push_url: Where it sends notifications; empty: it is asked for none.
-        listeners: The token of each open task, to what is called for its notifications.
+        look_every_s: The maximum polling interval for a task.
+        push_url: The URL for push notifications; empty if none are requested.
+        listeners: The notification callback of each open task, by token.
     """
 
     def __init__(self, ctx: Context, link: Link, look_every_s: float) -> None:
-        """Take the context of the config node."""
         self.link = link
         self.look_every_s = look_every_s
         self.push_url = ""
@@ -53,13 +51,13 @@ class RemoteAgent:
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         try:
             ctx.on_close(server.add_app(path, self._notified))
-        except FlowError as error:  # tasks are still looked at
+        except FlowError as error:  # tasks are still polled
             ctx.error(error)
         else:
             self.push_url = (own_url or f"{server.scheme}://127.0.0.1:{server.port}") + quote(path)
 
     async def _notified(self, scope: Any, receive: Any, send: Any) -> None:
-        """Wake the task whose token a request has. Its body is not read: the agent is asked."""
+        """Wake the task with the request's token. The body is ignored: the task is polled."""
         if scope["type"] != "http":
             return
         headers = dict(scope["headers"])

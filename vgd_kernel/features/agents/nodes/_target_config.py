@@ -1,4 +1,4 @@
-"""What the config nodes of the router share: who calls, and how patiently."""
+"""Base class of the router's config nodes: authentication, timeouts and retries."""
 
 from __future__ import annotations
 
@@ -112,10 +112,10 @@ class TargetConfig(NodeWithCredentials):
 
 
 def check_address(text: str, protocol: str = "") -> None:
-    """Check an address of a form; an empty one is left to the start.
+    """Validate an address in a form; an empty one is checked when the node starts.
 
     Raises:
-        ValueError: It is none.
+        ValueError: It is invalid.
     """
     if text.strip() and not has_environment(text):
         try:

@@ -76,7 +76,6 @@ class A2aAgent(TargetConfig):
         return self
 
     def reach(self) -> Reach:
-        """Return its host."""
         return Reach(hosts=address_hosts(self.url, "a2a"))
 
     def start(self, ctx: Context) -> None:

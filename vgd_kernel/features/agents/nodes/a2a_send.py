@@ -29,17 +29,17 @@ from vgd_kernel.model.pieces import TEXT, Pieces
 from vgd_kernel.system.retry import backoff_s
 
 MOST_TASKS = 10_000
-"""Open at one node; further messages wait, and with them the sources of the flow."""
+"""Limit of open tasks per node; further messages wait, which slows the flow's sources."""
 
 PATIENCE_S = 10.0
 """Longest time for which a stream is held open; most tasks end within it."""
 
 _KEY = f"{LASTING}a2a task:"
-"""Before the token, in the state; the value has ``id``, ``token``, ``time`` and ``msg``."""
+"""State key prefix of a task's token; the value has ``id``, ``token``, ``time`` and ``msg``."""
 
 _AT_WORK = ("unspecified", "submitted", "working")
 _FINAL = ("ETASK", "ENOTASK", "ETOOLARGE")
-"""Failures after which a task is not asked for again."""
+"""Error codes after which a task is no longer polled."""
 
 
 class A2aSend(CallingNode):
@@ -88,30 +88,27 @@ class A2aSend(CallingNode):
     )
 
     def start(self, ctx: Context) -> Receive:
-        """Go on with the tasks of before, and return the handler."""
+        """Resume stored tasks and return the handler."""
         agent = shared_by(ctx, self.agent, "a2a agent")
         return OpenTasks(ctx, self, agent, self.days * 86400).receive
 
 
-# The A2A tasks that a node waits for, through restarts and moves to other workers.
-#
-# A message counts as handled when its task is in the node's state. From then on the task is
-# followed beside the handlers, also by the next process, and an agent that is away or refuses the
-# token does not end that: only the task's own end does, or a person, or the time limit.
+# A message counts as handled once its task is in the node's state. The task is then followed in the
+# background, across restarts and moves, even if the agent is unreachable or rejects the token. That
+# stops only when the task finishes, is canceled or times out.
 
 
 @dataclass(slots=True)
 class _Task:
-    """A message and its task.
+    """A message and its remote task.
 
     Attributes:
-        msg: What waits for the answer.
-        token: Names it in the state, and proves its push notifications.
+        token: The key in the state, which also authenticates push notifications.
         time: When it was sent, in epoch seconds.
-        id: The agent's name for it; empty until that is known.
-        state: The last that was heard.
-        said: Characters of the answer that went out as pieces.
-        known: Set when it is in the state, or has ended.
+        id: The agent's task ID; empty until it is known.
+        state: The last reported state.
+        said: Characters of the response that were already streamed.
+        known: Set when the task is stored or has finished.
         notified: Set by a push notification.
     """
 
@@ -126,14 +123,10 @@ class _Task:
 
 
 class OpenTasks:
-    """Those of one node.
-
-    Attributes:
-        receive: The handler.
-    """
+    """The unfinished A2A tasks of one node; ``receive`` is the node's handler."""
 
     def __init__(self, ctx: Context, node: CallingNode, agent: RemoteAgent, limit_s: float) -> None:
-        """Go on with the tasks of before; each is given up after the limit."""
+        """Resume stored tasks; each is canceled after ``limit_s``."""
         self._ctx = ctx
         self._stream = node.stream
         self._agent = agent
@@ -249,7 +242,7 @@ class OpenTasks:
                 looks += 1
 
     def _thread(self, msg: Message) -> dict[str, str]:
-        """Return the context that a message goes on with, and the task that it answers."""
+        """Return the A2A context that a message continues, and the task that it answers."""
         task = msg.get("task")
         if isinstance(task, dict) and task.get("agent") == self._agent.link.target.address.url:
             waits = str(task.get("state")).endswith("-required")

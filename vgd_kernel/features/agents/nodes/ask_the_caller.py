@@ -1,4 +1,4 @@
-"""``ask the caller``: holds a call of an offer until its caller supplies something."""
+"""``ask the caller``: pauses a call to an offer until the caller provides input."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ class AskTheCaller(Node):
         return self
 
     def start(self, ctx: Context) -> Receive:
-        """Take up the questions of before, and ask one for each message."""
+        """Restore stored questions, and ask one for each message."""
         rows = {need.name.strip(): need for need in self.needs}
         with field(ctx, "needs"):
             texts = {

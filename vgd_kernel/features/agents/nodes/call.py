@@ -25,7 +25,7 @@ from vgd_kernel.model.labels import Label
 from vgd_kernel.model.node import config_field
 
 MOST_PLACES = 256
-"""Services that one node keeps connections to; messages could name any number."""
+"""Limit of services that one node connects to, since messages can name any number."""
 
 
 class CallNode(CallingNode):
@@ -85,11 +85,9 @@ class CallNode(CallingNode):
         return self
 
     def reach(self) -> Reach:
-        """Return its host."""
         return Reach(hosts=address_hosts(self.address))
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         shared: Link | None = shared_by(ctx, self.endpoint, "endpoint") if self.endpoint else None
         links = {shared.target.address.place: shared} if shared else {}
         options = {"method": self.method, "headers": self.headers}

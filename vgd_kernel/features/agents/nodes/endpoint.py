@@ -1,4 +1,4 @@
-"""``endpoint``: a service that *call* nodes reach, with its credentials and patience."""
+"""``endpoint``: the address, credentials and retry settings of a service for *call* nodes."""
 
 from __future__ import annotations
 
@@ -52,7 +52,6 @@ class Endpoint(TargetConfig):
         return self
 
     def reach(self) -> Reach:
-        """Return its host."""
         return Reach(hosts=address_hosts(self.address))
 
     def start(self, ctx: Context) -> None:

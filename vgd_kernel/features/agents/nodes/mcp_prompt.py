@@ -59,7 +59,6 @@ class McpPrompt(CallingNode):
         return [json.dumps(_arguments.form_schema(_schema(prompt))) for prompt in chosen]
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         link: Link = shared_by(ctx, self.server, "mcp server").link
         fixed = _arguments.fixed_arguments(ctx, self.arguments)
 

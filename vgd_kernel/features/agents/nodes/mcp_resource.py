@@ -55,7 +55,6 @@ class McpResource(CallingNode):
         return [resource.get("uri") or resource["uriTemplate"] for resource in resources]
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         link: Link = shared_by(ctx, self.server, "mcp server").link
         template = self.uri.strip()
         names = {name for _, name in _VARIABLE.findall(template)}

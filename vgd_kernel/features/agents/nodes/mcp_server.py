@@ -140,7 +140,6 @@ class McpServer(TargetConfig):
         return self._target(address, ctx, asks_people=True, **process)
 
     def reach(self) -> Reach:
-        """Return its host."""
         if not self.url.strip():
             return Reach(unguarded="starts a command")
         if self.login == "person":

@@ -94,7 +94,7 @@ class McpTool(CallingNode):
                 is_gone = own not in await server.listed()
             except CallFailedError as error:
                 ctx.log(str(error), level="warn")
-                server.link.try_now()  # a server that starts late is not shut out for this look
+                server.link.try_now()  # this check must not open the circuit
             else:
                 calling.caller.show("tool not found" * is_gone, is_problem=is_gone)
 

@@ -1,4 +1,4 @@
-"""``offered prompt``: a prompt that MCP clients fill in, written by the nodes behind it."""
+"""``offered prompt``: publishes an MCP prompt that the downstream nodes render."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``offered resource``: something that MCP clients read, made by the nodes behind it."""
+"""``offered resource``: publishes an MCP resource that the downstream nodes produce."""
 
 from __future__ import annotations
 

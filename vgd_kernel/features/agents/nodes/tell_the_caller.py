@@ -1,4 +1,4 @@
-"""``tell the caller``: news for the caller of an offer while the flow works on the call."""
+"""``tell the caller``: sends progress, logs or partial responses to the caller of an offer."""
 
 from __future__ import annotations
 
@@ -53,7 +53,6 @@ class TellTheCaller(Node):
     percent: float = Field(default=50, ge=0, le=100, title="Percent complete")
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         with field(ctx, "text"):
             render = compile_template(self.text, lambda _: UNDEFINED, escape=False)
 

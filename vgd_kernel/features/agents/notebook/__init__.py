@@ -1,1 +1,1 @@
-"""The objects of this feature in a notebook."""
+"""The notebook API for publishing tools and inspecting outgoing calls."""

@@ -1,4 +1,4 @@
-"""*Publish as* in Python: adds the nodes that make a tab or a subflow something others call.
+"""`Flow.offer`: adds the nodes that publish a tab or subflow as tools.
 
 The canvas has the same rule in ``labextension/src/features/agents/model/offering.ts``.
 """

@@ -1,4 +1,4 @@
-"""An offer as a notebook sees it: its address, its tokens, its calls, its tools for LangChain."""
+"""The notebook's handle on published tools: URL, tokens, call log and LangChain tools."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ class Offer:
         return [tool_of(**each) for each in self._ask("tools")]
 
     def __repr__(self) -> str:
-        """Return its name; the flow is not started for that."""
+        """Return the path without starting the flow."""
         return f"<Offer /offers/{self.name}>"
 
 

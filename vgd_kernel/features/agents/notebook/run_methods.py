@@ -1,4 +1,4 @@
-"""The calls of a flow and its dead letters, in a live run and in a deployment alike."""
+"""Methods of live runs and deployments for recent calls and the dead-letter queue."""
 
 from __future__ import annotations
 

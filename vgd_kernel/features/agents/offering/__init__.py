@@ -1,1 +1,1 @@
-"""The way in: tools of flows served by MCP, A2A and HTTP; see `agents.offers`."""
+"""Servers that publish a flow's tools over MCP, A2A and HTTP; see `agents.offers`."""

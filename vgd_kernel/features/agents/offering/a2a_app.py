@@ -1,4 +1,4 @@
-"""An offer as an A2A agent: its card, JSON-RPC at ``/a2a`` and HTTP+JSON below ``/a2a/rest``."""
+"""Serves an offer over A2A: the card, JSON-RPC at ``/a2a`` and HTTP+JSON at ``/a2a/rest``."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ async def serving(offering: Offering) -> AsyncIterator[AsgiApp]:
 
 
 async def _by_media_type(app: AsgiApp, scope: Any, receive: Any, send: Any) -> None:
-    """Refuse JSON-RPC that is not JSON; answer as plain JSON who does not name A2A's own type."""
+    """Reject non-JSON JSON-RPC; use A2A's media type only for clients that name it."""
     headers = dict(scope["headers"])
     sent = headers.get(b"content-type", b"").lower()
     if scope["path"].rstrip("/").endswith("/a2a") and sent and b"json" not in sent:

@@ -29,16 +29,15 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.trace_context import TraceContext
 
 MOST_PUSHES = 10
-"""Addresses for the notifications of one task."""
+"""Limit of push notification URLs per task."""
 
 Config = types.TaskPushNotificationConfig
 
 
 class Handler(RequestHandler):
-    """Of one offer; see the specification for what each operation does."""
+    """The A2A request handler of one offer; the specification describes each operation."""
 
     def __init__(self, offering: Offering, tasks: Tasks, guard: Guard) -> None:
-        """Take the tasks, and what checks push addresses."""
         self._offering = offering
         self._tasks = tasks
         self._guard = guard
@@ -51,7 +50,7 @@ class Handler(RequestHandler):
 
     @validate_request_params
     async def on_message_send(self, params: Any, context: ServerCallContext) -> Any:
-        """Begin a task or answer its question; wait until it rests, unless told not to."""
+        """Start or answer a task; by default, wait until it finishes or needs input."""
         is_immediate = params.configuration.return_immediately
         async with self._sending(params, context, is_told=is_immediate) as (job, queue, _):
             if not is_immediate:
@@ -72,7 +71,7 @@ class Handler(RequestHandler):
     async def on_message_send_stream(
         self, params: Any, context: ServerCallContext
     ) -> AsyncGenerator[Any]:
-        """Begin a task or answer its question; yield it, and its events until it rests."""
+        """Start or answer a task; stream its events until it finishes or needs input."""
         async with self._sending(params, context, is_told=True) as (job, queue, before):
             yield apply_history_length(before, params.configuration)
             async for event in self._tasks.events(job, queue, RESTS):
@@ -82,7 +81,7 @@ class Handler(RequestHandler):
     async def _sending(
         self, params: Any, context: ServerCallContext, *, is_told: bool
     ) -> AsyncGenerator[tuple[Job, Any, types.Task]]:
-        """Hand a message to the flow; yield its task, the queue of its events, and it before."""
+        """Send a message to the flow; yield the job, its event queue and the prior task."""
         validate_history_length(params.configuration)
         calls, tasks, message = self._offering.calls, self._tasks, params.message
         request, push = request_of(message), params.configuration.task_push_notification_config
@@ -140,7 +139,6 @@ class Handler(RequestHandler):
 
     @validate_request_params
     async def on_get_task(self, params: Any, context: ServerCallContext) -> types.Task:
-        """Return a task."""
         validate_history_length(params)
         return apply_history_length(_snapshot(self._job(params.id, context)), params)
 
@@ -164,7 +162,7 @@ class Handler(RequestHandler):
 
     @validate_request_params
     async def on_cancel_task(self, params: Any, context: ServerCallContext) -> types.Task:
-        """End a task, and what the flow does for it."""
+        """Cancel a task and the flow's work on it."""
         job = self._job(params.id, context)
         if job.call is None:
             raise errors.TaskNotCancelableError
@@ -182,7 +180,6 @@ class Handler(RequestHandler):
     async def on_create_task_push_notification_config(
         self, params: Config, context: ServerCallContext
     ) -> Config:
-        """Have the events of a task sent to an address."""
         job = self._job(params.task_id, context)
         self._check_push(params, context)
         config = _add_push(job, params, context)
@@ -193,7 +190,6 @@ class Handler(RequestHandler):
     async def on_get_task_push_notification_config(
         self, params: Any, context: ServerCallContext
     ) -> Config:
-        """Return one address of a task."""
         if (config := self._job(params.task_id, context).pushes.get(params.id)) is None:
             raise errors.TaskNotFoundError(
                 "The push notification configuration was not found for this task."
@@ -204,7 +200,6 @@ class Handler(RequestHandler):
     async def on_list_task_push_notification_configs(
         self, params: Any, context: ServerCallContext
     ) -> Any:
-        """Return the addresses of a task."""
         configs = self._job(params.task_id, context).pushes.values()
         return types.ListTaskPushNotificationConfigsResponse(configs=configs)
 
@@ -212,7 +207,6 @@ class Handler(RequestHandler):
     async def on_delete_task_push_notification_config(
         self, params: Any, context: ServerCallContext
     ) -> None:
-        """Forget an address of a task."""
         job = self._job(params.task_id, context)
         job.pushes.pop(params.id, None)
         await self._tasks.persist(job)

@@ -1,4 +1,4 @@
-"""What clients of A2A 0.3 need beyond the SDK's translation of their requests."""
+"""Compatibility with A2A 0.3 clients, beyond the SDK's translation of their requests."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _ASKING = ("input-required", "TASK_STATE_INPUT_REQUIRED")
 
 
 def is_legacy(headers: Mapping[str, str]) -> bool:
-    """Tell whether a request is of 0.3, which the specification assumes if it names no version."""
+    """Return whether a request uses 0.3, the default when it names no version."""
     return (headers.get("a2a-version") or "0.3").startswith("0.")
 
 

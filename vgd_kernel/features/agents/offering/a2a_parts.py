@@ -1,4 +1,4 @@
-"""A2A's messages as calls, and answers as its parts."""
+"""Converts A2A messages to tool calls, and responses to A2A parts."""
 
 from __future__ import annotations
 

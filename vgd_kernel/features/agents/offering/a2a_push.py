@@ -1,8 +1,8 @@
-"""Push notifications of A2A, which never go into the own network unless the offer allows it.
+"""Sends A2A push notifications, and blocks private hosts unless the offer allows them.
 
-An address is checked when a caller names it, as far as that needs no look-up, and again on each
-connection, with the very numbers that are connected to; redirects are not followed. That is why
-they do not leave by the router, whose targets the flow's author chooses.
+A URL is checked without DNS when a caller registers it, and again on each connection against the
+resolved IP addresses. Redirects are not followed. The router is not used, because it trusts its
+targets, which the flow's author chooses.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ ATTEMPTS = 4
 TIMEOUT_S = 10.0
 
 MOST_WAITING = 20
-"""Notifications for one address; beyond these the oldest is dropped, as later ones say more."""
+"""Queue limit per URL; the oldest notification is dropped, as later ones supersede it."""
 
 
 class Guard(aiohttp.ThreadedResolver):
-    """Resolves names, and refuses those of the own network."""
+    """A DNS resolver that rejects private addresses."""
 
     def __init__(self, allowed: Sequence[str]) -> None:
-        """Take the hosts and networks that are allowed all the same."""
+        """``allowed`` lists the private hosts and networks that are exempt."""
         super().__init__()
         self._names = set(allowed)
         self._networks = []
@@ -45,10 +45,10 @@ class Guard(aiohttp.ThreadedResolver):
                 self._networks.append(ipaddress.ip_network(text, strict=False))
 
     def check_url(self, text: str) -> None:
-        """Check what a URL shows by itself.
+        """Check a URL without resolving its host.
 
         Raises:
-            CallFailedError: It is no HTTP address, or one of the own network.
+            CallFailedError: It is not an HTTP URL, or its host is private.
         """
         try:
             url = URL(text)
@@ -76,7 +76,7 @@ class Guard(aiohttp.ThreadedResolver):
     async def resolve(
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
     ) -> list[ResolveResult]:
-        """Return the numbers of a name, if all of them are allowed."""
+        """Return the IP addresses of a host, if all of them are allowed."""
         results = await super().resolve(host, port, family)
         for result in results:
             self._check(host, result["host"])
@@ -87,7 +87,6 @@ class Pusher:
     """Sends the notifications of one offer, in order for each task and address."""
 
     def __init__(self, ctx: Context, guard: Guard) -> None:
-        """Prepare; `close` ends its connections."""
         self._ctx = ctx
         self._guard = guard
         connector = aiohttp.TCPConnector(resolver=guard, use_dns_cache=False)
@@ -99,7 +98,6 @@ class Pusher:
         self._waiting: dict[tuple[str, str], deque[Any]] = {}
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._session.close()
 
     def push(self, config: types.TaskPushNotificationConfig, event: Any) -> None:

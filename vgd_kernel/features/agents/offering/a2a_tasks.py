@@ -1,7 +1,7 @@
-"""The tasks of an A2A agent: each follows a call, and lies in the state of the offer's node.
+"""The tasks of a published A2A agent. Each tracks a call and is stored in the offer node's state.
 
-A caller learns of a task, and of a question in it, only when that is kept; so whatever it has
-heard of is there on the next worker.
+A task or question is persisted before the caller learns of it, so it survives a move to another
+worker.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from vgd_kernel.model.pieces import TEXT
 
 MOST_FINISHED = 200
 MOST_FINISHED_BYTES = 32_000_000
-"""Of the finished tasks that can still be fetched; the oldest go first."""
+"""Limits on the finished tasks that can still be fetched; the oldest are evicted."""
 
 ARTIFACT = "answer"
 
@@ -42,7 +42,7 @@ ENDS = (
     TaskState.TASK_STATE_REJECTED,
 )
 RESTS = (*ENDS, TaskState.TASK_STATE_INPUT_REQUIRED)
-"""States in which a request that waits gets its answer."""
+"""States in which a blocking request returns."""
 
 _ENDS_BY_CODE = {
     "ECANCELED": TaskState.TASK_STATE_CANCELED,
@@ -53,18 +53,18 @@ _KEY = f"{LASTING}task:"
 
 @dataclass(eq=False)
 class Job:
-    """A task and what belongs to it.
+    """An A2A task with its server-side state.
 
     Attributes:
-        task: As callers see it.
-        owner: The only caller who sees it.
-        call: What the flow works on; None after the end.
-        pushes: Where its events go, by id.
-        legacy_pushes: The ids of those that a client of A2A 0.3 has set.
-        listeners: Get its events, and None when the node stops.
-        streamed: The texts that were sent as parts of its artifact.
-        is_message: The flow wants it answered by a message instead.
-        is_known: Its caller has been told its id.
+        task: The task as callers see it.
+        owner: The only caller who can access it.
+        call: The flow's call; None once it has finished.
+        pushes: Push notification configurations, by ID.
+        legacy_pushes: The IDs of those that an A2A 0.3 client registered.
+        listeners: Queues that receive its events, and None when the node stops.
+        streamed: The text chunks that were sent as parts of its artifact.
+        is_message: The flow responds with a message instead of a task.
+        is_known: The caller has received its ID.
     """
 
     task: types.Task
@@ -79,14 +79,10 @@ class Job:
 
 
 class Tasks:
-    """Of one offer.
-
-    Attributes:
-        jobs: By the id of their task, oldest first.
-    """
+    """The tasks of one offer; ``jobs`` maps their IDs to them, oldest first."""
 
     def __init__(self, offering: Offering, pusher: Pusher) -> None:
-        """Take up the tasks that the state has."""
+        """Restore the tasks from the node's state."""
         self.jobs: dict[str, Job] = {}
         self._ctx, self._calls, self._pusher = offering.ctx, offering.calls, pusher
         self._finished: dict[str, int] = {}
@@ -107,7 +103,7 @@ class Tasks:
                 self._finish(job, TaskState.TASK_STATE_FAILED, "The task was lost in a restart.")
 
     def close(self) -> None:
-        """End the streams; the tasks go on when the node starts again."""
+        """Close the streams; the tasks resume when the node starts again."""
         for job in self.jobs.values():
             for queue in job.listeners:
                 queue.put_nowait(None)
@@ -132,7 +128,7 @@ class Tasks:
         job.call, call.listener = call, partial(self._hear, job, call)
 
     async def persist(self, job: Job) -> None:
-        """Return when a task is kept as it is now."""
+        """Wait until the task's current state is stored."""
         job.is_known = True
         await self._ctx.persist(*self._store(job))
 
@@ -163,7 +159,7 @@ class Tasks:
                 return
 
     def set_status(self, job: Job, state: Any, parts: list[types.Part] | None = None) -> None:
-        """Change the state of a task, and tell who listens."""
+        """Change the state of a task and notify its listeners."""
         task = job.task
         status = types.TaskStatus(state=state, message=said(task, parts) if parts else None)
         status.timestamp.FromNanoseconds(int(self._ctx.time() * 1000) * 10**6)

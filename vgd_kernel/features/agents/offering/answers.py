@@ -1,4 +1,4 @@
-"""What a call ends in, ready for any protocol."""
+"""The protocol-independent response to an incoming call, and its size limit."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.message import UNDEFINED, Message
 
 MOST_ANSWER_BYTES = 16_000_000
-"""As much as the router takes of an answer, so that flows can call each other."""
+"""Matches the router's response limit, so that flows can call each other."""
 
 _BLOCKS = {
     "text": ("text",),
@@ -22,7 +22,7 @@ _BLOCKS = {
     "resource": (),
     "resource_link": ("uri", "name"),
 }
-"""Types of MCP's content blocks, and the texts that each must have."""
+"""The MCP content block types and their required string fields."""
 
 _MAGIC = (
     (b"\x89PNG", "image/png"),
@@ -36,14 +36,13 @@ _MAGIC = (
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What the flow answered.
+    """The flow's response to a call.
 
     Attributes:
         value: Text, bytes or JSON data.
-        data: The same as bytes.
-        media_type: Of these.
-        filename: Of bytes; may be empty.
-        reply: ``msg.reply``, which chooses the form of an A2A answer.
+        data: The value encoded as ``media_type``.
+        filename: The name of a binary value; may be empty.
+        reply: ``msg.reply``, which chooses the form of an A2A response.
     """
 
     value: Any
@@ -78,7 +77,7 @@ def answer_of(msg: Message) -> Answer:
     if not isinstance(payload, (bytes, bytearray, memoryview)):
         value = data.decode() if isinstance(payload, str) else msgspec.json.decode(data)
         return Answer(value, data, media_type, reply=reply)
-    filename = filename.replace("\\", "/").rpartition("/")[2]  # folders are the flow's own matter
+    filename = filename.replace("\\", "/").rpartition("/")[2]  # do not expose the directory
     start = data[8:12] if data.startswith(b"RIFF") else data[:4]
     sniffed = next((kind for magic, kind in _MAGIC if start.startswith(magic)), "")
     guessed = mimetypes.types_map.get(f".{filename.rpartition('.')[2].lower()}")

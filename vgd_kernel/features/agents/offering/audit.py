@@ -1,4 +1,4 @@
-"""Who called what, and who was refused: lines in the flow's log, totals, the node's status."""
+"""Records an offer's calls and rejected requests in the log, metrics and node status."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ QUIET_S = 1.0
 
 
 class Audit:
-    """Of one offer. Arguments, answers and tokens are never written down.
+    """The call log of one offer. It never records arguments, responses or tokens.
 
     Attributes:
         recent: The last calls and refusals, oldest first.

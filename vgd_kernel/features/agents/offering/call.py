@@ -1,4 +1,4 @@
-"""One call of an offer, as all protocols see it."""
+"""The protocol-independent state of one incoming call to an offer."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from vgd_kernel.model.context import Timer
 from vgd_kernel.model.people import Question
 
 TURN = "turn"
-"""Kind of the news that a call has ended, waits for its caller, or goes on."""
+"""The event kind for a call that finishes, starts waiting for its caller, or resumes."""
 
 MOST_NEWS = 100_000
-"""Pieces that wait for a caller who reads slowly; further ones are left out."""
+"""Limit of chunks queued for a slow caller; further ones are dropped."""
 
 RECORDED = ("caller", "protocol", "kind", "name", "arguments", "properties", "attempts", "since_s")
 """The fields that are kept for a restart."""
@@ -24,26 +24,24 @@ RECORDED = ("caller", "protocol", "kind", "name", "arguments", "properties", "at
 
 @dataclass(eq=False)
 class Call:
-    """A call; `Calls` changes it.
+    """An incoming call, managed by `Calls`.
 
     Attributes:
         id: Also the ``_msgid`` of its message; cannot be guessed.
-        caller: Name of who calls.
-        protocol: By which.
-        kind: Of what is called: ``tool``, ``resource`` or ``prompt``.
-        name: Of what is called.
-        arguments: Checked against its schema.
-        properties: Further ones of the message.
-        attempts: How often it was sent.
+        kind: ``tool``, ``resource`` or ``prompt``.
+        name: The name of that tool, resource or prompt.
+        arguments: Already validated against its schema.
+        properties: Additional message properties.
+        attempts: How often it was sent into the flow.
         since_s: When it began, in epoch seconds.
-        changed_s: When it last began to wait, or ended.
+        changed_s: When it last began to wait, or finished.
         timeout_s: How long the flow may work on it between two questions.
-        question: What it waits for.
+        question: The question that it waits for.
         is_asking: That question is for the caller.
-        outcome: What it has ended in.
-        listener: Takes the kind and the payload of each piece, and `TURN`.
-        timer: Ends it; None while it waits, and after its end.
-        leave: Ends the following of its message.
+        outcome: The response or error, once it has finished.
+        listener: Receives the kind and payload of each chunk, and `TURN`.
+        timer: The timeout; None while it waits and after it has finished.
+        leave: Unsubscribes from the chunks of its message.
         streamed: Characters of text that were streamed.
     """
 
@@ -68,14 +66,14 @@ class Call:
     _news: asyncio.Queue[tuple[str, Any]] = field(default_factory=asyncio.Queue)
 
     def tell(self, kind: str, payload: Any = None) -> None:
-        """Hand news to the listener; without one it waits for `news`."""
+        """Pass an event to the listener, or queue it for `news`."""
         if self.listener is not None:
             self.listener(kind, payload)
         elif kind == TURN or self._news.qsize() < MOST_NEWS:
             self._news.put_nowait((kind, payload))
 
     async def news(self) -> tuple[str, Any] | None:
-        """Return the next piece; None when it has ended or waits for its caller."""
+        """Return the next chunk, or None once the call finishes or needs input."""
         while not self._news.empty() or (self.outcome is None and not self.is_asking):
             kind, payload = await self._news.get()
             if kind != TURN:

@@ -1,4 +1,4 @@
-"""The open calls of an offer: sent into the flow, timed, asked about, kept and ended.
+"""Manages an offer's open calls: dispatch, timeouts, questions, persistence and completion.
 
 A call is a message whose ``_linkSource`` names the offer's node, so its answer finds the way back
 even when a question has carried the message over a restart. A call that must outlive the process
@@ -31,14 +31,14 @@ from vgd_kernel.model.tools import ArgumentError, Tool
 from vgd_kernel.model.trace_context import TraceContext
 
 MOST_OPEN = 5000
-"""Calls that work or wait."""
+"""Limit of running and waiting calls together."""
 
 MOST_ATTEMPTS = 3
-"""A task whose worker has died this often may be what kills it."""
+"""A task whose worker died this often may be the cause of the crashes."""
 
 HOUR_S = 3600.0
 WAIT_S = 30 * 24 * HOUR_S
-"""How long a question waits, and an answer that nobody fetches; an hour for MCP's clients."""
+"""Lifetime of an open question or an unfetched response; one hour for MCP clients."""
 
 LOOK_S = 2.0
 
@@ -46,14 +46,14 @@ _KEY = f"{LASTING}call:"
 
 
 class Calls:
-    """Of one offer.
+    """The open calls of one offer.
 
     Attributes:
-        on_change: Told what a *tell the caller* node says has changed.
+        on_change: Called with the list or URI that a *tell the caller* node reports as changed.
     """
 
     def __init__(self, ctx: Context, terms: Terms, catalogue: Catalogue, audit: Audit) -> None:
-        """Listen for answers, also to the calls that the state has."""
+        """Restore stored calls and listen for responses."""
         self.on_change: Callable[[str], None] | None = None
         self._ctx = platform(ctx)
         self._terms = terms
@@ -73,7 +73,7 @@ class Calls:
         ctx.on_close(self._close)
 
     async def resume(self) -> None:
-        """Go on with the calls of before; to be called once, when all nodes run."""
+        """Resume stored calls. Call this once, when all nodes are running."""
         questions = {each.msg.get("_msgid"): each for each in self._ctx.open_questions()}
         for call in [call for call in self._open.values() if call.outcome is None]:
             record = self._ctx.state[_KEY + call.id]
@@ -100,7 +100,7 @@ class Calls:
         self.send(call, entry)
 
     def get(self, id: str, caller: str, protocol: str) -> Call | None:
-        """Return an open call to who made it."""
+        """Return an open call, but only to its own caller and protocol."""
         call = self._open.get(id)
         return call if call and (call.caller, call.protocol) == (caller, protocol) else None
 
@@ -134,7 +134,7 @@ class Calls:
         id = secrets.token_hex(16)
         properties = {"caller": caller, "request": dict(request)}
         properties |= (trace or TraceContext.of({"_msgid": id})).headers()
-        if session:  # nobody can name the conversation of another
+        if session:  # a caller cannot access another caller's session
             properties["session"] = session if caller == ANONYMOUS else f"{caller!r}:{session}"
         protocol, now_s = request["protocol"], self._ctx.time()
         call = Call(id, caller, protocol, entry.kind, entry.name, arguments, properties, 1, now_s)
@@ -195,7 +195,7 @@ class Calls:
     async def answer(
         self, call: Call, answer: Any, request: Mapping[str, Any] | None = None
     ) -> None:
-        """Answer the question that a call waits for, and let it go on.
+        """Answer the question that a call waits for, and resume the call.
 
         Raises:
             FlowError: The question does not take this answer, and stays open.
@@ -212,11 +212,11 @@ class Calls:
         await self._ctx.answer_question(question.id, answer)
 
     def cancel(self, call: Call, reason: str = "The caller canceled the call.") -> None:
-        """End a call that nobody waits for any more, and what the flow does for it."""
+        """Cancel a call and the flow's work on it."""
         self._end(call, CallFailedError(reason, "ECANCELED"))
 
     def release(self, call: Call) -> str:
-        """Forget a call, cancelling it if it still goes on; return its key in the state."""
+        """Remove a call, canceling it if it is unfinished; return its state key."""
         if self._open.pop(call.id, None) is not None:
             self.cancel(call)
             self._ctx.state.pop(_KEY + call.id, None)
@@ -326,7 +326,7 @@ class Calls:
             if _KEY + call.id not in self._ctx.state:
                 self._end(call, stopped)
             elif call.listener is None and call.outcome is None:
-                call.outcome = stopped  # for a request that waits; the record goes on
+                call.outcome = stopped  # for a waiting request; the stored record remains
                 call.tell(TURN)
             if call.leave is not None:
                 call.leave()

@@ -1,4 +1,4 @@
-"""What an offer has now: the tools, resources and prompts of the nodes that it names."""
+"""The catalog of tools, resources and prompts that an offer currently publishes."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ class UnknownEntryError(FlowError):
 
 @dataclass(frozen=True)
 class Entry:
-    """One thing that can be called.
+    """A published tool, resource or prompt.
 
     Attributes:
-        node: Id of the node that shares it.
-        source: What that node says about it.
+        node: The ID of the node that shares it.
+        source: That node's definition of it.
         entrance: Sends a call into the flow; None for the tool of another server or agent.
     """
 
@@ -39,17 +39,16 @@ class Entry:
 
     @property
     def name(self) -> str:
-        """What callers name it by."""
         return self.source.name
 
     @property
     def description(self) -> str:
-        """What it does; clients want one, so the name stands in for none."""
+        """The description, or else the name, because clients require one."""
         return self.source.description or self.name.replace("_", " ")
 
     @property
     def schema(self) -> Mapping[str, Any]:
-        """Of its arguments."""
+        """The JSON Schema of its arguments."""
         return self.source.schema
 
     @property
@@ -76,10 +75,10 @@ class Entry:
 
 
 class Catalogue:
-    """Follows edits of the flow; a node that fails leaves the others offered."""
+    """The entries of an offer. It tracks edits, and skips nodes that fail."""
 
     def __init__(self, ctx: Context, nodes: Sequence[str]) -> None:
-        """Take the ids of the nodes; nothing is asked of them before it is needed."""
+        """Take the node IDs; the nodes are queried on demand."""
         self._ctx = ctx
         self._nodes = nodes
         self._entries: dict[tuple[str, str], Entry] = {}

@@ -1,8 +1,8 @@
-"""Who is let in: keys and tokens, hosts and origins, requests a minute. The same for all protocols.
+"""Authentication, origin checks and rate limiting for all protocols of an offer.
 
-A *token* is a JWT (RFC 7519, HS256) that names a caller and ends; it is signed with the offer's
-key. A *pass* is the same for somebody whom the Jupyter server has let in; it is signed with a
-secret that ends with the node, and the server gets it over its link to the worker.
+A *token* is a JWT (RFC 7519, HS256) with a caller name and an expiry, signed with the offer's key.
+A *pass* is a token for a user whom the Jupyter server has authenticated. It is signed with a secret
+that lasts until the node stops, and the server requests it over its link to the worker.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.system.http import RateLimiter, is_local_host, is_own_origin
 
 MOST_CALLERS = 10_000
-"""Whose token is remembered; beyond these the oldest is forgotten."""
+"""Size of the cache of verified tokens; the oldest is evicted."""
 
 PASS_DAYS = 1 / 24
 
@@ -31,15 +31,9 @@ _CHALLENGE = {"WWW-Authenticate": 'Bearer error="invalid_token"'}
 
 
 class RefusalError(FlowError):
-    """A request that does not reach the flow.
-
-    Attributes:
-        status: Of HTTP.
-        headers: That go with it.
-    """
+    """A request that is rejected before it reaches the flow, with its HTTP status and headers."""
 
     def __init__(self, status: int, text: str, headers: Mapping[str, str] | None = None) -> None:
-        """Keep what the caller is told."""
         super().__init__(text)
         self.status = status
         self.headers = dict(headers or {})
@@ -47,12 +41,12 @@ class RefusalError(FlowError):
 
 @dataclass(frozen=True, slots=True)
 class Caller:
-    """Who calls.
+    """The authenticated identity of a caller.
 
     Attributes:
         name: From the token; `KEY_HOLDER` with the key itself, `ANONYMOUS` without any.
-        ends_s: When the token ends, in epoch seconds.
-        is_by_server: The Jupyter server hands the request on.
+        ends_s: When the token expires, in epoch seconds.
+        is_by_server: The Jupyter server forwarded the request.
     """
 
     name: str
@@ -61,10 +55,9 @@ class Caller:
 
 
 class Gate:
-    """Of one offer."""
+    """Authenticates and rate-limits the requests of one offer."""
 
     def __init__(self, ctx: Context, terms: Terms) -> None:
-        """Take the key and the limits."""
         self._ctx = ctx
         self._terms = terms
         self._signing = hashlib.sha256(f"vgd offer {terms.key}".encode()).digest()
@@ -73,17 +66,17 @@ class Gate:
         self._rate = RateLimiter(terms.per_minute)
 
     def token(self, caller: str, days: float = 30) -> str:
-        """Return a token that names a caller; a new key ends all of them.
+        """Return a token for a named caller; changing the key revokes all tokens.
 
         Raises:
-            FlowError: The offer has no key, or the name or the days will not do.
+            FlowError: The offer has no key, or the name or duration is invalid.
         """
         if not self._terms.key:
             raise FlowError("The endpoint has no key to sign tokens with. Set a key first.")
         return self._sign(caller, days, self._signing)
 
     def server_pass(self, caller: str) -> str:
-        """Return a pass for somebody whom the server has let in."""
+        """Return a pass for a user whom the server has authenticated."""
         return self._sign(caller, PASS_DAYS, self._passing)
 
     def _sign(self, caller: str, days: float, secret: bytes) -> str:
@@ -98,15 +91,15 @@ class Gate:
         return jwt.encode({"sub": caller, "exp": int(self._ctx.time() + days * 86400)}, secret)
 
     def identify(self, headers: Mapping[str, str], peer: str, *, is_open: bool = False) -> Caller:
-        """Return who sends a request.
+        """Authenticate a request.
 
         Args:
-            headers: Names in small letters.
-            peer: The address that it comes from.
-            is_open: What it asks for needs no key, like an agent's card.
+            headers: With lowercase names.
+            peer: The client's address.
+            is_open: The resource needs no key, like an agent card.
 
         Raises:
-            RefusalError: Nobody who may.
+            RefusalError: The caller is not authorized.
         """
         scheme, _, token = headers.get("authorization", "").partition(" ")
         token = token.strip() if scheme.lower() == "bearer" else ""
@@ -154,7 +147,7 @@ class Gate:
         return None
 
     def _check_keyless(self, headers: Mapping[str, str], peer: str) -> None:
-        """Keep other machines out, and pages in a browser that reach here by DNS rebinding."""
+        """Reject remote machines, and web pages that reach this port by DNS rebinding."""
         host, origin = headers.get("host", ""), headers.get("origin")
         if not self._terms.is_public and not (is_loopback(peer) and is_local_host(host)):
             raise RefusalError(

@@ -1,4 +1,4 @@
-"""An offer as an HTTP API: ``POST /tools/NAME``, and ``/calls/ID`` for calls that ask something."""
+"""Serves an offer over HTTP: ``POST /tools/NAME``, ``/calls/ID`` for questions, and OpenAPI."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.model.trace_context import TraceContext
 
 _STATUS = {"EINVAL": 400, "EDENIED": 403, "ECANCELED": 409, "ESTOPPED": 503, "ETIMEDOUT": 504}
-"""Of a call that failed, by its code; 500 for any other."""
+"""The HTTP status for each error code of a failed call; 500 for any other."""
 
 
 @contextlib.asynccontextmanager

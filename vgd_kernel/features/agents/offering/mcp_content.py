@@ -1,4 +1,4 @@
-"""Answers of flows as MCP's results."""
+"""Converts a flow's responses to MCP results."""
 
 from __future__ import annotations
 

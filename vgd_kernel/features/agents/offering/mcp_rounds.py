@@ -28,7 +28,7 @@ from vgd_kernel.model.people import Question
 from vgd_kernel.model.trace_context import TraceContext
 
 SAMPLED_TOKENS = 1000
-"""Most that the caller's model is asked to write."""
+"""The token limit of a sampling request to the caller's model."""
 
 _CAPABILITIES = {"person": "elicitation", "model": "sampling", "roots": "roots"}
 _RESULTS: dict[str, type[BaseModel]] = {
@@ -41,7 +41,7 @@ Request = ServerRequestContext[Any, Any]
 
 
 class Round:
-    """One request of a client, which begins a call or goes on with one."""
+    """One client request, which starts or resumes a call."""
 
     def __init__(self, offering: Offering, request: Request, *, wants_logs: bool) -> None:
         """Take the request, and whether its client wants log lines of the level ``info``."""
@@ -123,7 +123,7 @@ class Round:
     async def _answer(self, call: Call, question: Question, values: Mapping[str, Any]) -> None:
         calls = self._offering.calls
         if call.question is not question:
-            return  # somebody at the canvas was quicker
+            return  # a canvas user answered first
         if is_for_caller(question):
             await calls.answer(call, dict(values))
         elif values[ANSWER] is not None or "no" in question.choices:

@@ -1,4 +1,4 @@
-"""An offer as an MCP server over Streamable HTTP, in the versions that the SDK speaks."""
+"""Serves an offer as an MCP server over Streamable HTTP, in all versions that the SDK supports."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.model.tools import ArgumentError
 
 LOOK_S = 3.0
-"""How often the lists are compared with what clients were told."""
+"""The interval at which the published lists are checked for changes."""
 
 _LISTS: dict[str, tuple[Any, Any]] = {
     "tools": (subscriptions.ToolsListChanged, types.ToolListChangedNotification),
@@ -78,7 +78,6 @@ class Handlers:
     """
 
     def __init__(self, offering: Offering) -> None:
-        """Make the server."""
         self._offering = offering
         self._catalogue = offering.catalogue
         self._clients: dict[str, _Client] = {}
@@ -110,7 +109,7 @@ class Handlers:
     async def watch(self) -> None:
         """Tell clients when an edit of the flow, or another server, has changed a list."""
         while True:
-            await self._listed.wait()  # other servers are not asked for nobody
+            await self._listed.wait()  # do not poll other servers before a client has listed
             entries = await self._catalogue.entries()
             for name in _LISTS:
                 now = _summary(each for each in entries if f"{each.kind}s" == name)
@@ -120,7 +119,7 @@ class Handlers:
             await asyncio.sleep(LOOK_S)  # toolboxes have no event for a change
 
     async def announce(self, what: str) -> None:
-        """Tell all who listen that a list, or the resource of a URI, has changed."""
+        """Notify subscribers that a list, or the resource with a URI, has changed."""
         is_list = what in _LISTS
         await self._bus.publish(
             _LISTS[what][0]() if is_list else subscriptions.ResourceUpdated(what)
@@ -156,7 +155,7 @@ class Handlers:
         return types.EmptyResult()
 
     async def _entries(self, request: Request, kind: str) -> list[Entry]:
-        self._client(request)  # who has a list hears of its changes
+        self._client(request)  # subscribes the client to list changes
         entries = await self._catalogue.entries(kind)
         self._lists.setdefault(f"{kind}s", _summary(entries))
         self._listed.set()

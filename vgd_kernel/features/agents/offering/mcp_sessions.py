@@ -1,4 +1,4 @@
-"""Sessions of MCP up to 2025-11-25, whose clients can resume a stream that was cut."""
+"""Resumable sessions for MCP versions up to 2025-11-25."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MOST_SESSIONS = 1000
 
 MOST_EVENTS = 2000
 MOST_EVENT_BYTES = 32_000_000
-"""That can be sent again, of all sessions together; the oldest go first."""
+"""Limits on replayable events across all sessions; the oldest are evicted."""
 
 RETRY_MS = 1000
 
@@ -27,7 +27,7 @@ class _Event(NamedTuple):
 
 
 class Sessions(StreamableHTTPSessionManager):
-    """The SDK's sessions, each with events of its own.
+    """A session manager with a separate event store for each session.
 
     The SDK names a stream by the id of its request, which is the same in many sessions; with one
     store for all, a caller would be sent the answers of another.
@@ -37,7 +37,6 @@ class Sessions(StreamableHTTPSessionManager):
     """
 
     def __init__(self, server: Server[Any]) -> None:
-        """Take what answers the requests."""
         super().__init__(server, retry_interval=RETRY_MS, max_sessions=MOST_SESSIONS)
         self.events: dict[str, _Event] = {}
         self._size_bytes = 0

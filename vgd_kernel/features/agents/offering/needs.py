@@ -1,4 +1,4 @@
-"""A question of the flow as what its caller must supply, and the way back."""
+"""Maps a flow's question to the input that a caller must supply, and parses the caller's answer."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Need:
 
 
 def is_for_caller(question: Question) -> bool:
-    """Tell whether an *ask the caller* node asks it."""
+    """Return whether an *ask the caller* node asks the question."""
     return isinstance(question.details, dict) and question.details.keys() == {REQUESTS}
 
 
@@ -92,7 +92,7 @@ def arguments_from(text: str, schema: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def value_from(text: str, schema: Any) -> Any:
-    """Return a text as the type that a schema wants; as it is when it does not read so."""
+    """Parse a string as the schema's type; return it unchanged if that fails."""
     if not isinstance(schema, Mapping) or schema.get("type", "string") == "string":
         return text
     try:

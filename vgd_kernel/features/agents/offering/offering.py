@@ -1,4 +1,4 @@
-"""What the protocols of one offer have in common."""
+"""The state that the protocol servers of one offer share."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from vgd_kernel.model.context import Context
 CARD = "/.well-known/agent-card.json"
 
 CALLER, BASE = "vgd.caller", "vgd.base"
-"""Keys in the ASGI scope of a request that was let in: the `Caller`, and its URL for them."""
+"""ASGI scope keys of an accepted request: its `Caller`, and the offer's URL for that caller."""
 
 
 @dataclass(frozen=True, slots=True)
 class Offering:
-    """An offer as a protocol sees it."""
+    """The components of a running offer that each protocol server uses."""
 
     ctx: Context
     terms: Terms

@@ -70,7 +70,7 @@ def describe(terms: Terms, tools: Sequence[Entry], url: str, *, is_locked: bool)
 
 
 def _moved(schema: Any, place: str) -> Any:
-    """Return a schema whose references to its own parts hold at its place in the document."""
+    """Rewrite a schema's internal references for its location in the document."""
     if isinstance(schema, list):
         return [_moved(item, place) for item in schema]
     if not isinstance(schema, dict):

@@ -1,4 +1,4 @@
-"""Serves offers: one address, one gate and one audit in front of MCP, A2A and HTTP."""
+"""The ASGI entry point of an offer: authenticates requests and routes them to MCP, A2A or HTTP."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ class Front:
     """The ASGI application of one offer, and the questions that its node answers."""
 
     def __init__(self, ctx: Context, terms: Terms) -> None:
-        """Listen at once; requests wait until the protocols' libraries are loaded."""
+        """Listen immediately; requests wait until the protocol libraries are loaded."""
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         path = f"/offers/{address_of_entry({'id': ctx.id, 'name': ctx.name})}"
         if terms.protocols:
@@ -97,7 +97,7 @@ class Front:
             self._ready.set()
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
-        """Let a request in, or refuse it."""
+        """Authenticate and route a request."""
         if scope["type"] != "http":
             await send({"type": "websocket.close"})
             return
@@ -168,7 +168,7 @@ class Front:
 
 
 async def _whole_body(headers: Mapping[str, str], receive: Receive) -> Receive:
-    """Read the body up to its limit; return what gives it once more, and then what follows."""
+    """Read the body up to its limit, and return a ``receive`` callable that replays it."""
     try:
         body = await read_all(receive, MOST_REQUEST_BYTES, headers.get("content-length"))
     except TooLargeError:

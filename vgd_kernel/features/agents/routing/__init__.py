@@ -1,1 +1,1 @@
-"""What all protocols share: credentials, time-outs, retries, circuit breakers, dead letters."""
+"""The router's implementation: credentials, timeouts, retries, circuit breakers, dead letters."""

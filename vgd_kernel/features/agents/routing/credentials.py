@@ -1,4 +1,4 @@
-"""The headers that prove a `Login`; OAuth tokens are fetched, and renewed when they expire."""
+"""Builds authentication headers for a `Login`, and fetches and refreshes OAuth tokens."""
 
 from __future__ import annotations
 
@@ -19,14 +19,13 @@ from vgd_kernel.model.secrecy import conceal
 
 _SENDABLE = re.compile(r"[\x20-\x7e]+")
 _LIFE_USED = 0.9
-"""Part of a token's life after which the next is fetched, so that none expires on the way."""
+"""The fraction of a token's lifetime after which it is refreshed, so none expires in transit."""
 
 
 class Credentials:
-    """Of one target."""
+    """The authentication headers and cached token of one target."""
 
     def __init__(self, target: Target, service: FindService) -> None:
-        """Fetch nothing yet."""
         self._target = target
         self._service = service
         self._fetching = asyncio.Lock()
@@ -35,15 +34,15 @@ class Credentials:
 
     @property
     def can_renew(self) -> bool:
-        """Whether there are others to try when these are refused."""
+        """Whether a new token can be fetched after a rejection."""
         return self._target.login.kind == "client"
 
     def forget(self) -> None:
-        """Take the present token for expired."""
+        """Treat the current token as expired."""
         self._until_s = 0.0
 
     async def headers(self) -> Mapping[str, str]:
-        """Return them.
+        """Return the authentication headers.
 
         Raises:
             CallFailedError: The secret is missing, or the token endpoint gives no token.

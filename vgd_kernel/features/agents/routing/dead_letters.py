@@ -1,4 +1,4 @@
-"""Messages whose call has failed, kept in the state of their node until a person decides."""
+"""The dead-letter queue: messages whose call failed, stored until they are resent or deleted."""
 
 from __future__ import annotations
 
@@ -14,21 +14,20 @@ from vgd_kernel.model.preview import preview
 from vgd_kernel.model.trace_context import TraceContext
 
 MOST_LETTERS = 10_000
-"""Of one node: a night of one failure in three seconds. The catch nodes still get further ones."""
+"""Per node: a night of one failure every three seconds. Catch nodes still get the rest."""
 
 _KEY = f"{LASTING}dead letter:"
-"""Before the id, in the state; the value has ``id``, ``time``, ``error``, ``code``, ``call`` (the
-attempts) and ``msg``."""
+"""State key prefix; the value has ``id``, ``time``, ``error``, ``code``, ``call`` and ``msg``."""
 
 
 def summary_of(error: CallFailedError) -> dict[str, Any]:
-    """Return what people see of a failed call; its cause may also hold a whole answer."""
+    """Return the displayed fields of a failed call, whose cause may hold a full response."""
     names = ("address", "traceId", "ms", "attempts", "outcome", "status")
     return {name: clone_value(error.cause[name]) for name in names if name in error.cause}
 
 
 def plain_message(msg: Message) -> tuple[Message, list[str]]:
-    """Return a copy of what a state can keep of a message, and the names of what it cannot."""
+    """Return a copy of a message's serializable properties, and the names of the rest."""
     names = [name for name in msg if name not in SHARED_KEYS]
     plain = {name: clone_value(msg[name]) for name in names if is_plain(msg[name])}
     if "req" in msg:  # which may name the trace, and is not kept
@@ -37,7 +36,7 @@ def plain_message(msg: Message) -> tuple[Message, list[str]]:
 
 
 class DeadLetters:
-    """Those of one node. A letter that is sent again stays until that has come to an end."""
+    """One node's dead-letter queue. A resent letter stays stored until its call finishes."""
 
     def __init__(
         self,
@@ -45,7 +44,7 @@ class DeadLetters:
         send_again: Callable[[Message], Awaitable[Any]],
         on_change: Callable[[], None],
     ) -> None:
-        """Take up the letters of before."""
+        """Restore the letters from the node's state."""
         self._ctx = ctx
         self._send_again = send_again
         self._on_change = on_change
@@ -55,7 +54,6 @@ class DeadLetters:
         self._unkept: dict[str, Message] = {}  # properties that only this process can hold
 
     def __len__(self) -> int:
-        """Return how many wait."""
         return len(self._waiting)
 
     async def keep(self, msg: Message, error: CallFailedError) -> None:
@@ -83,12 +81,12 @@ class DeadLetters:
         error.cause["letter"] = id
         try:
             await ctx.persist(_KEY + id)
-        finally:  # what people see is kept
+        finally:  # list a letter only after it is stored
             self._waiting[id] = letter
             self._on_change()
 
     def newest(self, most: int) -> list[dict[str, Any]]:
-        """Return what people see of the last ones, oldest first: long payloads are cut."""
+        """Return the latest letters for display, oldest first, with truncated payloads."""
         letters = list(self._waiting.values())[-most:] if most > 0 else []
         return [self._shown(letter) for letter in letters]
 

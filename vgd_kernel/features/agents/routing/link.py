@@ -30,11 +30,10 @@ class RouterLink:
     """Implements `vgd_kernel.features.agents.router.Link`, and `Site` for its connection.
 
     Attributes:
-        target: Where it leads.
         service: Returns the platform's services.
-        ctx: Of the node that owns it; None for a form.
-        inquiries: Asks people in the middle of a call; None where nobody can be asked.
-        token_folder: Where tokens of sign-ins are kept.
+        ctx: The context of the owning node; None for a form.
+        inquiries: Asks the user questions during a call; None if that is not possible.
+        token_folder: The directory for OAuth tokens.
     """
 
     def __init__(
@@ -64,41 +63,33 @@ class RouterLink:
         self._watchers: list[Callable[[], None]] = []
 
     async def credentials(self) -> Mapping[str, str]:
-        """See `Site`."""
         return await self._credentials.headers()
 
     def announce(self, text: str) -> None:
-        """See `Site`."""
         if self.ctx is not None:
             self.ctx.log(text)
         for on_change in tuple(self._watchers):
             on_change()
 
     def watch(self, on_change: Callable[[], None]) -> Callable[[], None]:
-        """See `Link`."""
         self._watchers.append(on_change)
         return lambda: self._watchers.remove(on_change)
 
     def try_now(self) -> None:
-        """See `Link`."""
         self._breaker.reset()
 
     async def close(self) -> None:
-        """See `Link`."""
         connection, self._connection = self._connection, None
         if connection is not None:
             await connection.close()
 
     async def __aenter__(self) -> Self:
-        """Return itself."""
         return self
 
     async def __aexit__(self, *ended: object) -> None:
-        """Close."""
         await self.close()
 
     async def call(self, call: Call, trace: TraceContext | None = None) -> Reply:
-        """See `Link`."""
         trace = trace or TraceContext(secrets.token_hex(16), secrets.token_hex(8))
         call.key = call.key or secrets.token_hex(16)
         retries = Retries(self.target.policy, self._credentials.can_renew)
@@ -201,11 +192,11 @@ def _ms(seconds: float) -> float:
     return round(seconds * 1000, 2)
 
 
-# Questions to a person that a call waits for: a sign-in, or what a server wants to know.
-
-
 class Inquiries:
-    """Unlike other questions these end with the call, so those of before a restart are closed."""
+    """Questions to the user that block a call: a sign-in, or a server's elicitation.
+
+    They last only as long as the call, so any left from before a restart are withdrawn.
+    """
 
     def __init__(self, ctx: Context) -> None:
         """Take the context of a node that asks people nothing else."""

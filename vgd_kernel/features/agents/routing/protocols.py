@@ -1,4 +1,4 @@
-"""Which protocols there are: those of this package, and the entry points ``vgd.protocols``."""
+"""Finds and loads protocol clients: the built-in ones and ``vgd.protocols`` entry points."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""Whether a call is tried again, and when; pure.
+"""The retry policy of outgoing calls, without I/O.
 
-What the target has not taken is tried again. What it may have done is tried again only when that is
-harmless, or the policy says so: better a dead letter than a second payment. What it has refused is
-not, but for credentials that can be renewed, once.
+A call that the target did not accept is retried. One that may have run is retried only if it is
+idempotent or the policy allows it: a dead letter is better than a second payment. A rejected call
+is not retried, except once with renewed credentials.
 
-Pauses double and are drawn from their upper half, so that callers who failed together do not come
-back together (Brooker, "Exponential Backoff And Jitter": equal jitter).
+Delays double, with equal jitter, so that callers that failed together do not retry together
+(Brooker, "Exponential Backoff And Jitter").
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from vgd_kernel.model.breaker import Policy
 from vgd_kernel.system.retry import backoff_s
 
 LONGEST_PAUSE_S = 60.0
-"""Pauses grow no further; a target that asks for a longer one is not waited for."""
+"""The maximum retry delay; a call with a longer ``Retry-After`` is not retried."""
 
 
 @dataclass(slots=True)

@@ -1,4 +1,4 @@
-"""The service `Router`."""
+"""Implements the `Router` service and each node's call log, status and dead letters."""
 
 from __future__ import annotations
 
@@ -24,19 +24,17 @@ from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.trace_context import TraceContext
 
 RECENT_CALLS = 50
-"""Of one node; more than a panel shows at a glance."""
+"""Calls retained per node; more than a panel shows at a glance."""
 
 
 class CallRouter:
     """Implements `vgd_kernel.features.agents.router.Router`."""
 
     def __init__(self, token_folder: Path) -> None:
-        """Take the folder that keeps the tokens of sign-ins."""
         self._token_folder = token_folder
         self._circuits: dict[int, Circuits] = {}  # by the identity of a running node's context
 
     def link(self, target: Target, ctx: Context) -> RouterLink:
-        """See `Router`."""
         if (guard := guard_of(ctx.service)).is_active:
             if target.address.protocol not in ("http", "mqtt", "mcp", "a2a"):
                 raise SandboxError(
@@ -61,18 +59,13 @@ class CallRouter:
     def visit(
         self, target: Target, service: FindService
     ) -> AbstractAsyncContextManager[RouterLink]:
-        """See `Router`."""
         once = replace(target, policy=replace(target.policy, attempts=1))
         return RouterLink(once, service, None, self._token_folder)
 
     def caller(
         self, ctx: Context, send_again: Callable[[Message], Awaitable[Any]] | None = None
     ) -> NodeCaller:
-        """See `Router`."""
         return NodeCaller(ctx, send_again)
-
-
-# The calls of one node, as people see them: status, recent calls, dead letters.
 
 
 class NodeCaller:
@@ -81,7 +74,7 @@ class NodeCaller:
     def __init__(
         self, ctx: Context, send_again: Callable[[Message], Awaitable[Any]] | None
     ) -> None:
-        """Take up the dead letters of before, and offer the questions."""
+        """Restore stored dead letters and register the inspection queries."""
         self._ctx = ctx
         self._recent: deque[dict[str, Any]] = deque(maxlen=RECENT_CALLS)
         self._links: WeakSet[Link] = WeakSet()
@@ -97,7 +90,6 @@ class NodeCaller:
         self._show()
 
     async def call(self, link: Link, call: Call, msg: Message) -> Reply:
-        """See `Caller`."""
         self._links.add(link)
         trace = TraceContext.of(msg) if "_msgid" in msg else TraceContext.parse(msg)
         try:
@@ -109,16 +101,13 @@ class NodeCaller:
         return reply
 
     async def keep(self, msg: Message, error: CallFailedError) -> None:
-        """See `Caller`."""
         if self._letters is not None:
             await self._letters.keep(msg, error)
 
     def lasting(self, msg: Message) -> Message:
-        """See `Caller`."""
         return plain_message(msg)[0]
 
     def show(self, text: str, *, is_problem: bool = False) -> None:
-        """See `Caller`."""
         self._note = text, is_problem
         self._show()
 
@@ -135,7 +124,7 @@ class NodeCaller:
 
     def _send_again(self, ids: Sequence[str] | None = None) -> list[str]:
         sent = self._letters.send_again(ids) if self._letters else []
-        if sent:  # who sends again has usually mended the target
+        if sent:  # a resend usually means that the target was fixed
             for link in self._links:
                 link.try_now()
         return sent

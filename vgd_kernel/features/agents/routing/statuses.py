@@ -1,4 +1,4 @@
-"""What HTTP statuses and network errors mean for a call, in every protocol over HTTP."""
+"""Maps HTTP statuses and network errors to call failures, for all HTTP-based protocols."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _CUT = ("ECONNRESET", "EPIPE", "ETIMEDOUT", "EUNKNOWN")
 
 
 def status_failure(status: int, headers: Mapping[str, Any], body: str = "") -> CallFailedError:
-    """Return the error for a status that is no success; header names are in small letters."""
+    """Return the error for an unsuccessful status; header names must be lowercase."""
     text = f"HTTP {status} {responses.get(status, '')}".strip()
     if reason := " ".join((body[:300] or str(headers.get("www-authenticate", ""))[:300]).split()):
         text += f" ({reason})"

@@ -1,6 +1,6 @@
-"""Graphs by LangGraph: threads, their checkpoints, and the graphs themselves.
+"""The runtime of *langgraph* nodes: threads, checkpoints, and drawn or coded graphs.
 
-Only `drawn`, `written`, `program` and `saver` import LangGraph; they are loaded beside the loop.
+The modules that import LangGraph are loaded in a background thread, by `loading`.
 """
 
 from vgd_kernel.features.ai.graphs.service import LangGraphs

@@ -1,4 +1,4 @@
-"""The interrupts of LangChain's ``HumanInTheLoopMiddleware`` as questions, and their answers.
+"""Converts interrupts of LangChain's ``HumanInTheLoopMiddleware`` to questions and back.
 
 It interrupts once for all calls of a turn (``action_requests``), or for each (``tool_approval``).
 """

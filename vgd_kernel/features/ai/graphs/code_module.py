@@ -1,4 +1,4 @@
-"""The module that a node's code runs in, and checkpoints that outlive edits of that code.
+"""Runs a graph's code in its own module, and keeps checkpoints readable after code edits.
 
 LangGraph stores an object with the names of its module and class. Each version of the code is a
 module of its own, so the stored module name is replaced with the current one on reading.
@@ -23,7 +23,7 @@ _PREFIX = "vgd_graph_"
 
 
 def new_module(code: str) -> ModuleType:
-    """Register an empty module for code; whoever asks for it removes it from `sys.modules`."""
+    """Register an empty module for code; the caller removes it from `sys.modules`."""
     module = ModuleType(_PREFIX + hashlib.sha256(code.encode()).hexdigest()[:12])
     while sys.modules.setdefault(module.__name__, module) is not module:
         module.__name__ = _PREFIX + secrets.token_hex(6)  # another node has the same code
@@ -43,14 +43,13 @@ class CodeSerializer(JsonPlusSerializer):
     """Reads the objects of any version of a node's code as objects of its current classes."""
 
     def __init__(self, module: ModuleType, warn: Callable[[str], object]) -> None:
-        """Take the current module, and what hears once of each class that it lacks."""
+        """``warn`` is called once for each stored class that the module lacks."""
         super().__init__(allowed_msgpack_modules=True)
         self._module = module
         self._warn = warn
         self._missing: set[str] = set()
 
     def loads_typed(self, data: tuple[str, bytes]) -> Any:
-        """Return the value."""
         kind, packed = data
         if kind == "msgpack" and _PREFIX.encode() in packed:
             packed = msgpack.packb(self._unpack(packed))

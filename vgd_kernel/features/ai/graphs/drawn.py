@@ -1,4 +1,4 @@
-"""A drawn graph as a StateGraph.
+"""Compiles a graph that is drawn on the canvas to a LangGraph ``StateGraph``.
 
 Its state has ``msg``, the last message of a branch, and ``inbox``, the letters that wait for
 steps. Each branch has a message of its own, as on wires. A letter is a dict::
@@ -53,13 +53,13 @@ class FlowState(TypedDict, total=False):
 
 
 class FlowMessage(TypedDict, total=False):
-    """What goes into a drawn graph and comes out of it."""
+    """The input and output of a drawn graph."""
 
     msg: Annotated[dict[str, Any], _last]
 
 
 class Steps(Protocol):
-    """What runs the nodes; see `vgd_kernel.engine.graph_steps.GraphSteps`."""
+    """Runs a graph's nodes; see `vgd_kernel.engine.graph_steps.GraphSteps`."""
 
     def describe(self, step: str) -> tuple[str, str]:
         """Return the type and the name of a step."""
@@ -68,14 +68,14 @@ class Steps(Protocol):
         """Hand messages to a node."""
 
     async def answer(self, question: Question, answer: Any) -> Outcome:
-        """Let the node that asked go on."""
+        """Resume the node that asked the question."""
 
 
 class DrawnGraph:
     """Makes the StateGraph of a shape."""
 
     def __init__(self, shape: GraphShape, steps: Steps, names: Mapping[str, str]) -> None:
-        """Take the shape, what runs its nodes, and what LangGraph is to call each, by id."""
+        """``names`` maps node IDs to their LangGraph node names."""
         self._shape = shape
         self._steps = steps
         self._names = names
@@ -114,12 +114,12 @@ class DrawnGraph:
         return graph
 
     def input(self, msg: Message) -> dict[str, Any]:
-        """Return the change of the state by which a message begins its way."""
+        """Return the state update that starts the graph with a message."""
         letters = self._letters(self._shape.start, [(0, msg)], {"forks": {}})
         return {"msg": msg, "inbox": {"sent": letters}}
 
     def _waits(self, id: str) -> bool:
-        """Tell whether a step is one where branches meet."""
+        """Return whether a step joins branches."""
         return len(self._sources[id]) > 1 or self._facts[id][0] in _GATHERING
 
     def _upstream(self, id: str) -> set[str]:
@@ -150,7 +150,7 @@ class DrawnGraph:
         return self._command(self._shape.start, update, update["inbox"]["sent"])
 
     def _action(self, id: str, *, is_shown: bool) -> Action:
-        """Return a step; ``is_shown``: it writes ``msg`` also when its branch goes on."""
+        """Return a step; with ``is_shown``, it writes ``msg`` even if its branch continues."""
         upstream = self._upstream(id) if self._waits(id) else set()
         again = self._names[id]
 
@@ -221,7 +221,7 @@ class DrawnGraph:
 
 
 def node_name(text: str) -> str:
-    """Return an id or a name without the characters that LangGraph keeps for itself."""
+    """Return an ID or name without the characters that LangGraph reserves."""
     name = text.replace(":", "_").replace("|", "_")
     return f"{name}_node" if name.startswith("__") else name
 
@@ -239,11 +239,8 @@ def _without_request(msg: Message) -> Message:
     return {key: value for key, value in msg.items() if key not in SHARED_KEYS}
 
 
-# One message of the messages of parallel branches: what each changed, three ways. Pure.
-
-
 def merge(base: Any, earlier: Any, later: Any) -> Any:
-    """Return a value with the changes of two branches; UNDEFINED stands for an absent one.
+    """Three-way merge the values of two parallel branches; UNDEFINED marks an absent value.
 
     Objects merge by key, and lists that both have added to get both additions. Of two other
     changes of one value the later one counts.

@@ -1,4 +1,4 @@
-"""What people see of the threads of a node: the list, the checkpoints of one, a state."""
+"""Inspection queries for a graph's threads, their checkpoints and their states."""
 
 from __future__ import annotations
 
@@ -10,19 +10,17 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.serialise import to_jsonable
 
 MOST_LISTED = 200
-"""Threads or checkpoints in one answer, unless more are asked for."""
+"""The default limit of threads or checkpoints in one response."""
 
 
 class History:
-    """Answers in JSON data."""
+    """Returns the thread history of one node as JSON data."""
 
     def __init__(self, threads: Threads) -> None:
-        """Look at these threads."""
         self._records = threads.records
         self._loader = threads.loader
 
     def has(self, thread: str) -> bool:
-        """Tell whether the node keeps a thread."""
         return self._records.get(str(thread)) is not None
 
     def threads(self, limit: int = MOST_LISTED) -> list[dict[str, Any]]:

@@ -1,4 +1,4 @@
-"""The program of a node: made once beside the loop, and again when the drawing changes."""
+"""Loads a node's graph in the background, and recompiles it when the drawing changes."""
 
 from __future__ import annotations
 
@@ -20,11 +20,7 @@ if TYPE_CHECKING:
 
 
 class Loader:
-    """Holds the graph and the checkpointer of a node.
-
-    Attributes:
-        packing: For the messages of its threads.
-    """
+    """Holds a node's graph and checkpointer; ``packing`` serializes its threads' messages."""
 
     def __init__(self, ctx: Context, settings: GraphSettings, records: Records) -> None:
         """Begin to load LangGraph, and the graph."""

@@ -1,4 +1,4 @@
-"""Messages as the bytes of a checkpoint; what survives is what may travel between workers."""
+"""Serializes messages for checkpoints, with the same types that can travel between workers."""
 
 from __future__ import annotations
 
@@ -12,27 +12,26 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.services.parcels import Packer, Parcel, Unpacker, join
 
 _MOST_DEPTH = 100
-"""Nesting in which what has no bytes is looked for; a value that contains itself ends there."""
+"""The nesting limit when replacing unserializable values."""
 
 
 class Packing:
-    """Turns values into bytes and back; nothing that is read can run code."""
+    """Serializes and deserializes values; deserializing never runs code."""
 
     def __init__(self, warn: Callable[[str], None]) -> None:
-        """Take what hears, once for each, of the types of values that are left out."""
+        """``warn`` is called once for each type that cannot be stored."""
         self._packer = Packer(_refuse, sys.maxsize)
         self._unpacker = Unpacker()
         self._warn = warn
         self._named: set[type] = set()
 
     def pack(self, value: Any) -> bytes:
-        """Return the bytes of a value; what has none, such as a socket, becomes None."""
+        """Serialize a value; unserializable parts, such as sockets, become None."""
         parcel = self._parcel(value) or self._packer.pack({"value": self._keepable(value, ())})
         packed: bytes = msgpack.packb([join([parcel]), *parcel[1:]])
         return packed
 
     def unpack(self, data: bytes) -> Any:
-        """Return the value of bytes."""
         body, *apart = msgpack.unpackb(data)
         return self._unpacker.unpack(body, apart, _refuse)[0]["value"]
 

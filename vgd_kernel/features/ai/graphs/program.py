@@ -1,4 +1,4 @@
-"""What threads need of a graph, drawn or written; and the drawn kind of it."""
+"""The `Program` interface of a compiled graph, and its implementation for drawn graphs."""
 
 from __future__ import annotations
 
@@ -50,37 +50,30 @@ class Program(Protocol):
         """Return what the canvas calls a node of the graph."""
 
     def shown(self, values: Any) -> Any:
-        """Return what people see of a state."""
+        """Return a state as it is displayed to users."""
 
 
 class MessageSerializer:
-    """Writes messages as wires do, and LangGraph's own objects as it does, safe types alone."""
+    """Serializes messages as wires do, and LangGraph's objects with its safe types only."""
 
     def __init__(self, packing: Packing) -> None:
-        """Take what packs messages."""
         self._packing = packing
         self._langgraph = JsonPlusSerializer(allowed_msgpack_modules=None)
 
     def dumps_typed(self, obj: Any) -> tuple[str, bytes]:
-        """Return the kind and the bytes of a value."""
         items = obj if isinstance(obj, (list, tuple)) else (obj,)
         if any(isinstance(item, (Interrupt, BaseException)) for item in items):
             return self._langgraph.dumps_typed(obj)
         return "vgd", self._packing.pack(obj)
 
     def loads_typed(self, data: tuple[str, bytes]) -> Any:
-        """Return the value."""
         if data[0] == "vgd":
             return self._packing.unpack(data[1])
         return self._langgraph.loads_typed(data)
 
 
 class DrawnProgram:
-    """Implements `Program` for the nodes behind a ``langgraph`` node.
-
-    Attributes:
-        shape: What it was made of.
-    """
+    """Implements `Program` for the nodes downstream of a ``langgraph`` node."""
 
     def __init__(self, ctx: Context, steps: GraphSteps, saver: JournalSaver) -> None:
         """Compile the graph as it is drawn now."""
@@ -103,11 +96,11 @@ class DrawnProgram:
         return await self._steps.take(step, [_with_request(msg) for msg in msgs])
 
     async def answer(self, question: Question, answer: Any) -> Outcome:
-        """Let the node that asked go on."""
+        """Resume the node that asked the question."""
         return await self._steps.answer(replace(question, msg=_with_request(question.msg)), answer)
 
     async def input(self, msg: Message, config: RunnableConfig, *, is_first: bool) -> Any:
-        """Return a message, over the properties that its thread ended with last."""
+        """Return the graph input: the message, merged over its thread's last result."""
         self._ctx.send(clone(msg))
         before = {} if is_first else (await self.graph.aget_state(config)).values.get("msg", {})
         lasting = {key: value for key, value in before.items() if not key.startswith("_")}

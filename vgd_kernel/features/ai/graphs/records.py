@@ -1,4 +1,4 @@
-"""Threads in the state of their node, where a deployment keeps them and takes them along.
+"""Stores graph threads in their node's state, which a deployment persists and moves.
 
 A thread is a record and a journal: the rows of its checkpoints as bytes, in pages. A step rewrites
 the last page and then the record, whose ``size`` says how much of the journal counts. So a write
@@ -20,7 +20,7 @@ from vgd_kernel.model.people import LASTING
 Status = Literal["running", "waiting", "failed", "done"]
 
 PAGE_BYTES = 32 * 1024
-"""Written again at each step; larger pages would cost time there, smaller ones keys."""
+"""The last page is rewritten at each step: larger pages cost time, smaller ones cost keys."""
 
 _RECORD = f"{LASTING}thread:"
 
@@ -30,16 +30,14 @@ class Thread:
     """One conversation with a graph.
 
     Attributes:
-        id: Its name.
-        record: What is kept of it, in the node's state:
-            ``status``; ``error`` and the ``node`` that failed; ``updated_s``; ``is_named``;
-            ``size`` of the journal; ``msg``, the packed message of its last turn; ``restarts``
-            since it last got further; and ``next``, what no checkpoint has taken in yet:
-            ``input``, ``answers`` by interrupt, or the ``checkpoint`` to go on from.
+        record: Its stored state: ``status``; ``error`` and the ``node`` that failed; ``updated_s``;
+            ``is_named``; ``size`` of the journal; ``msg``, the packed message of its last turn;
+            ``restarts`` since it last made progress; and ``next``, which is not checkpointed yet:
+            ``input``, ``answers`` by interrupt, or the ``checkpoint`` to resume from.
         msg: The message of its last turn, with its open HTTP request; None after a restart.
         lock: Held while the graph works on it.
-        saves_each_step: Else its checkpoints wait for the `Records.save` that ends its turn.
-        unsaved: Keys of the pages that wait so.
+        saves_each_step: If false, checkpoints wait for the `Records.save` that ends the turn.
+        unsaved: Keys of the pages that are not persisted yet.
     """
 
     id: str
@@ -51,7 +49,6 @@ class Thread:
 
     @property
     def status(self) -> Status:
-        """What it does."""
         status: Status = self.record["status"]
         return status
 
@@ -113,12 +110,12 @@ class Records:
         self._threads[thread.id] = self._threads.pop(thread.id)
 
     async def save(self, thread: Thread) -> None:
-        """Keep the new pages of a thread and its record now."""
+        """Persist the new pages and the record of a thread."""
         pages, thread.unsaved = thread.unsaved, set()
         await self._ctx.persist(*pages, _RECORD + thread.id)
 
     async def append(self, thread: Thread, data: bytes) -> None:
-        """Add to the journal of a thread, which has thereby got further."""
+        """Append to a thread's journal, and reset its restart count."""
         state, size = self._ctx.state, thread.record["size"]
         first, used = divmod(size, PAGE_BYTES)
         tail = state.get(_page(thread, first), b"")[:used] + data
@@ -134,7 +131,6 @@ class Records:
             await self.save(thread)
 
     def journal(self, thread: Thread) -> bytes:
-        """Return the journal of a thread."""
         pages = [self._ctx.state.get(key, b"") for key in _pages(thread)]
         return b"".join(pages)[: thread.record["size"]]
 
@@ -148,7 +144,7 @@ class Records:
         return keys
 
     def surplus(self, most: int) -> list[Thread]:
-        """Return the ended threads beyond a number: the least worth keeping, a tenth at a time."""
+        """Return finished threads to evict beyond a limit, plus a tenth, least useful first."""
         extra = self.counts["done"] + self.counts["failed"] - most
         if extra <= 0:
             return []
