@@ -19,7 +19,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.guard import hosts_named
 from vgd_kernel.model.hosts import is_loopback
 
-LONGEST = 8192
+MAX_LENGTH = 8192
 """Maximum characters of an address; web servers accept no longer request line."""
 
 _OVER_HTTP = ("mcp", "a2a")
@@ -57,9 +57,9 @@ class Address:
         """
         text = text.strip()
         scheme = _SCHEME.match(text)
-        if scheme is None or len(text) > LONGEST or not text.isprintable():
+        if scheme is None or len(text) > MAX_LENGTH or not text.isprintable():
             raise AddressError(
-                f"Invalid address {text!r:.100}; expected a single line of at most {LONGEST} "
+                f"Invalid address {text!r:.100}; expected a single line of at most {MAX_LENGTH} "
                 "characters, such as https://HOST/PATH, mqtt://HOST/TOPIC, mcp://HOST/PATH#TOOL "
                 "or a2a://HOST."
             )

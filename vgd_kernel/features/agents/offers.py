@@ -25,7 +25,7 @@ REQUESTS = "requests"
 
 
 @dataclass(frozen=True, slots=True)
-class Terms:
+class OfferSettings:
     """The settings of an offer.
 
     Attributes:
@@ -97,7 +97,7 @@ class Material:
 class Offers(Protocol):
     """Serves offers on the flows' port."""
 
-    def open(self, ctx: Context, terms: Terms) -> None:
+    def open(self, ctx: Context, terms: OfferSettings) -> None:
         """Serve an offer until its node stops.
 
         Raises:

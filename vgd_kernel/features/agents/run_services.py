@@ -29,6 +29,6 @@ def _router(settings: Settings) -> CallRouter:
 
 
 def _offers() -> Offers:
-    from vgd_kernel.features.agents.offering.service import FlowOffers
+    from vgd_kernel.features.agents.offering.service import OfferService
 
-    return FlowOffers()
+    return OfferService()

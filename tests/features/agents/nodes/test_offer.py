@@ -145,7 +145,7 @@ def test_an_mcp_client_gets_tools_resources_prompts_progress_and_questions(offer
 
 
 def test_an_mcp_client_hears_that_an_edit_has_changed_the_tools(offered, monkeypatch):
-    monkeypatch.setattr("vgd_kernel.features.agents.offering.mcp_server.LOOK_S", 0.01)
+    monkeypatch.setattr("vgd_kernel.features.agents.offering.mcp_server.POLL_S", 0.01)
     flow, offer, _ = offered()
     url = f"{offer.url}/mcp"
 
@@ -377,11 +377,11 @@ def test_push_addresses_in_the_own_network_need_the_owners_leave(offered):
 
 @pytest.mark.asyncio
 async def test_a_name_is_refused_by_the_numbers_that_it_has():
-    from vgd_kernel.features.agents.offering.a2a_push import Guard
+    from vgd_kernel.features.agents.offering.a2a_push import PushGuard
 
     with pytest.raises(FlowError, match="private network"):
-        await Guard([]).resolve("localhost")
-    assert await Guard(["127.0.0.0/8"]).resolve("localhost")
+        await PushGuard([]).resolve("localhost")
+    assert await PushGuard(["127.0.0.0/8"]).resolve("localhost")
 
 
 def test_questions_and_tasks_outlive_a_restart(tmp_path):

@@ -43,7 +43,7 @@ from vgd_kernel.system.retry import backoff_s
 CARD_PATH = ".well-known/agent-card.json"
 BINDINGS = ["JSONRPC", "HTTP+JSON"]
 
-_FIRST_LOOK_S, _LAST_LOOK_S = 0.02, 2.0
+_MIN_POLL_S, _MAX_POLL_S = 0.02, 2.0
 """Polling intervals for an agent that does not stream; they double."""
 
 _FAILED = ("failed", "rejected", "canceled")
@@ -134,7 +134,7 @@ class A2aConnection:
                 if operation == "cancel":
                     view.take_task(await client.cancel_task(types.CancelTaskRequest(id=id)))
                 else:
-                    await _Following(self._target, card, client, call, view).run()
+                    await _TaskFollower(self._target, card, client, call, view).run()
             except (A2AError, ParseError, ValueError, httpx2.HTTPError) as error:
                 raise self._failure(error, wire) from None
         task = {**view.to_json(), "agent": self._target.address.url}
@@ -164,14 +164,14 @@ class A2aConnection:
         return failure or CallFailedError(f"Invalid A2A response: {error!s:.500}.", "EPROTO")
 
 
-class _Following:
+class _TaskFollower:
     """One attempt: sends the message unless its task is known, and follows the task."""
 
     def __init__(
         self, target: Target, card: types.AgentCard, client: Client, call: Call, view: TaskView
     ) -> None:
         self._target = target
-        self._can = card.capabilities
+        self._capabilities = card.capabilities
         self._client = client
         self._call = call
         self._view = view
@@ -179,48 +179,48 @@ class _Following:
         self._shown: tuple[str, str] | None = None
 
     async def run(self) -> None:
-        view, client, looks = self._view, self._client, 0
+        view, client, polls = self._view, self._client, 0
         if not view.task.id:
             if waiting := self._call.options.get("taskId"):
-                asked = types.GetTaskRequest(id=waiting, history_length=0)
-                view.answered = (await client.get_task(asked)).status
+                request = types.GetTaskRequest(id=waiting, history_length=0)
+                view.answered = (await client.get_task(request)).status
             await self._read(client.send_message(self._request()))
             if not view.task.id and view.message is None:
                 text = "The stream ended without a task or a message."
                 raise CallFailedError(text, "ECONNRESET", "unknown")
         else:
-            await self._look()
+            await self._poll()
             if view.is_at_work and (push := self._push()):
                 push.task_id = view.task.id
                 await client.create_task_push_notification_config(push)
         while view.is_at_work and (left_s := self._until_s - time.monotonic()) > 0:
-            await asyncio.sleep(min(backoff_s(looks, _FIRST_LOOK_S, _LAST_LOOK_S), left_s))
-            looks += 1
-            if self._can.streaming:
+            await asyncio.sleep(min(backoff_s(polls, _MIN_POLL_S, _MAX_POLL_S), left_s))
+            polls += 1
+            if self._capabilities.streaming:
                 with contextlib.suppress(UnsupportedOperationError):  # it has ended meanwhile
                     await self._read(
                         client.subscribe(types.SubscribeToTaskRequest(id=view.task.id))
                     )
             if view.is_at_work:
-                await self._look()
+                await self._poll()
 
-    async def _look(self) -> None:
+    async def _poll(self) -> None:
         request = types.GetTaskRequest(id=self._view.task.id, history_length=0)
-        self._tell(self._view.take_task(await self._client.get_task(request)))
+        self._stream(self._view.take_task(await self._client.get_task(request)))
 
     async def _read(self, events: AsyncIterator[types.StreamResponse]) -> None:
         """Read events until the task finishes, needs input, or ``patience_s`` elapses."""
         view, loop = self._view, asyncio.get_running_loop()
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(None) as patience, contextlib.aclosing(events):  # type: ignore[type-var]  # a generator
+            async with asyncio.timeout(None) as timeout, contextlib.aclosing(events):  # type: ignore[type-var]  # a generator
                 async for event in events:
-                    self._tell(view.take(event))
+                    self._stream(view.take(event))
                     if not view.is_at_work:  # reading to the end keeps the connection usable
-                        patience.reschedule(loop.time() + 0.1)
-                    elif patience.when() is None and self._until_s != float("inf"):
-                        patience.reschedule(loop.time() + self._until_s - time.monotonic())
+                        timeout.reschedule(loop.time() + 0.1)
+                    elif timeout.when() is None and self._until_s != float("inf"):
+                        timeout.reschedule(loop.time() + self._until_s - time.monotonic())
 
-    def _tell(self, text: str) -> None:
+    def _stream(self, text: str) -> None:
         view, on_piece = self._view, self._call.on_piece
         if view.size_bytes > self._target.policy.most_bytes:
             raise too_large(self._target)
@@ -255,7 +255,7 @@ class _Following:
 
     def _push(self) -> types.TaskPushNotificationConfig | None:
         push: Mapping[str, str] | None = self._call.options.get("push")
-        if not push or not self._can.push_notifications:
+        if not push or not self._capabilities.push_notifications:
             return None
         proof = types.AuthenticationInfo(scheme="Bearer", credentials=push["token"])
         return types.TaskPushNotificationConfig(

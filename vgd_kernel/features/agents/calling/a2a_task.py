@@ -28,7 +28,7 @@ class TaskView:
         self.message: Message | None = None
         self.size_bytes = 0
         self.answered: TaskStatus | None = None
-        self._said = said
+        self._streamed = said
 
     @property
     def state(self) -> str:
@@ -57,7 +57,7 @@ class TaskView:
             case "message":
                 self.message = event.message
                 self.task.context_id = self.task.context_id or event.message.context_id
-                return "" if self._said else _text(event.message.parts)
+                return "" if self._streamed else _text(event.message.parts)
             case "status_update":
                 update = event.status_update
                 self.task.id, self.task.context_id = update.task_id, update.context_id
@@ -73,7 +73,7 @@ class TaskView:
             task.status.CopyFrom(TaskStatus(state=TaskState.TASK_STATE_SUBMITTED))
         self.size_bytes = sum(artifact.ByteSize() for artifact in task.artifacts)
         text = _text(part for artifact in task.artifacts for part in artifact.parts)
-        new, self._said = text[self._said :], max(self._said, len(text))
+        new, self._streamed = text[self._streamed :], max(self._streamed, len(text))
         return new
 
     def _add(self, artifact: Artifact, is_appended: bool) -> str:
@@ -88,7 +88,7 @@ class TaskView:
             known.CopyFrom(artifact)
             return ""
         text = _text(artifact.parts)
-        self._said += len(text)
+        self._streamed += len(text)
         return text
 
     def answer(self) -> Any:
@@ -127,16 +127,18 @@ def _values(parts: Iterable[Part]) -> list[Any]:
             texts = []
         if part is not None and kind is not None:
             values.append(
-                whole_numbers(MessageToDict(part.data)) if kind == "data" else getattr(part, kind)
+                restore_integers(MessageToDict(part.data))
+                if kind == "data"
+                else getattr(part, kind)
             )
     return values
 
 
-def whole_numbers(value: Any) -> Any:
+def restore_integers(value: Any) -> Any:
     """Convert integral floats to ints, because Protocol Buffers values are all doubles."""
     if isinstance(value, dict):
-        return {key: whole_numbers(item) for key, item in value.items()}
+        return {key: restore_integers(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [whole_numbers(item) for item in value]
+        return [restore_integers(item) for item in value]
     is_whole = isinstance(value, float) and value.is_integer() and abs(value) <= 2**53
     return int(value) if is_whole else value

@@ -21,7 +21,7 @@ from mcp.shared.exceptions import ConnectionClosedError, SessionNotFoundError
 
 from vgd_kernel.features.agents.calling.mcp_process import TOO_LARGE
 from vgd_kernel.features.agents.calling.mcp_session import McpSession, as_data, listing
-from vgd_kernel.features.agents.calling.mcp_sign_in import PATIENCE_S
+from vgd_kernel.features.agents.calling.mcp_sign_in import SIGN_IN_TIMEOUT_S
 from vgd_kernel.features.agents.calling.mcp_tools import ToolList
 from vgd_kernel.features.agents.calling.payloads import as_json
 from vgd_kernel.features.agents.calling.sdk_http import Exchange, causes, exchange, wire_failure
@@ -41,7 +41,7 @@ class McpConnection:
         self._target = target
         self._link = cast("RouterLink", site)
         self._session: McpSession | None = None
-        self._turn = asyncio.Lock()  # serializes connecting and listing
+        self._lock = asyncio.Lock()  # serializes connecting and listing
         self._tools: ToolList | None = None
         self._fresh_until_s = 0.0
         self._refreshing: asyncio.Task[None] | None = None
@@ -49,7 +49,7 @@ class McpConnection:
     async def open(self) -> None:
         """Connect, or start the server, unless that is done."""
         if self._session is None or self._is_spent(self._session):
-            async with self._turn:
+            async with self._lock:
                 if self._session is not None and self._is_spent(self._session):
                     await self._session.close()
                     self._session = None
@@ -63,9 +63,9 @@ class McpConnection:
             raise self._failure(error, session, session.opening) from None
 
     def _is_spent(self, session: McpSession) -> bool:
-        waits_for_nobody = session.process is None and self._target.login.kind != "person"
-        patience_s = self._target.policy.timeout_s if waits_for_nobody else PATIENCE_S
-        is_stuck = session.is_connecting and time.monotonic() - session.began_s > patience_s
+        is_unattended = session.process is None and self._target.login.kind != "person"
+        timeout_s = self._target.policy.timeout_s if is_unattended else SIGN_IN_TIMEOUT_S
+        is_stuck = session.is_connecting and time.monotonic() - session.began_s > timeout_s
         return session.has_ended or is_stuck
 
     def is_repeatable(self, call: Call) -> bool:
@@ -78,7 +78,7 @@ class McpConnection:
         session = self._session
         assert session is not None, "it was opened"
         kind, colon, name = call.address.operation.partition(":")
-        with self._explained(session, call.trace):
+        with self._translate_errors(session, call.trace):
             client, meta = await session.client(), cast("Any", dict(call.trace))
             if not colon or kind not in _READING:
                 return await self._call_tool(client, call, meta)
@@ -141,7 +141,7 @@ class McpConnection:
 
     async def _listed(self, client: Client) -> ToolList:
         """Return the tools, refreshing a stale list and announcing any changes."""
-        async with self._turn:
+        async with self._lock:
             if self._tools is None or time.monotonic() >= self._fresh_until_s:
                 self._fresh_until_s = time.monotonic() + FRESH_S  # a notification resets it
                 try:
@@ -166,11 +166,11 @@ class McpConnection:
             while (session := self._session) is not None and not self._fresh_until_s:
                 await asyncio.sleep(0.1)  # debounces notifications and avoids a busy loop
                 async with asyncio.timeout(self._target.policy.timeout_s):
-                    with self._explained(session, {}):
+                    with self._translate_errors(session, {}):
                         await self._listed(await session.client())
 
     @contextlib.contextmanager
-    def _explained(self, session: McpSession, trace: Mapping[str, str]) -> Iterator[None]:
+    def _translate_errors(self, session: McpSession, trace: Mapping[str, str]) -> Iterator[None]:
         with exchange(trace) as wire:
             try:
                 yield

@@ -60,11 +60,11 @@ class ServerProcess:
         process = await self._start()
         arriving, read = anyio.create_memory_object_stream[SessionMessage | Exception]()
         write, leaving = anyio.create_memory_object_stream[SessionMessage]()
-        complaints = asyncio.ensure_future(self._hear(process))
+        stderr_reader = asyncio.ensure_future(self._read_stderr(process))
         pumps = [
-            asyncio.ensure_future(self._read(process, arriving, complaints)),
+            asyncio.ensure_future(self._read(process, arriving, stderr_reader)),
             asyncio.ensure_future(_write(process, leaving)),
-            complaints,
+            stderr_reader,
         ]
         with arriving, read, write, leaving:
             try:
@@ -93,7 +93,7 @@ class ServerProcess:
                 "ENOENT",
             ) from None
 
-    async def _hear(self, process: Process) -> None:
+    async def _read_stderr(self, process: Process) -> None:
         assert process.stderr is not None
         while chunk := await process.stderr.read(_CHUNK_BYTES):
             self._remember(chunk[-2000:])
@@ -106,7 +106,7 @@ class ServerProcess:
         self,
         process: Process,
         arriving: MemoryObjectSendStream[SessionMessage | Exception],
-        complaints: asyncio.Future[None],
+        stderr_reader: asyncio.Future[None],
     ) -> None:
         assert process.stdout is not None
         most_bytes, line, is_cut = self._target.policy.most_bytes, bytearray(), False
@@ -114,7 +114,7 @@ class ServerProcess:
             while chunk := await process.stdout.read(_CHUNK_BYTES):
                 for number, part in enumerate(chunk.split(b"\n")):
                     if number:
-                        if message := self._stand_in(line) if is_cut else self._parse(line):
+                        if message := self._error_for(line) if is_cut else self._parse(line):
                             await arriving.send(SessionMessage(message))
                         elif is_cut:  # whose answer it was is unknown, so all calls fail
                             self.ended = too_large(self._target)
@@ -126,7 +126,7 @@ class ServerProcess:
                         is_cut = True
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(1):
-                    await asyncio.gather(asyncio.shield(complaints), process.wait())
+                    await asyncio.gather(asyncio.shield(stderr_reader), process.wait())
             output = f", after: {' | '.join(self._last_lines)}" if self._last_lines else ""
             self.ended = CallFailedError(
                 f"The server exited with code {process.returncode}{output}. The next call "
@@ -140,11 +140,11 @@ class ServerProcess:
             return jsonrpc_message_adapter.validate_json(line, by_name=False)
         except ValueError:  # many servers print a greeting
             self._remember(bytes(line[:2000]))
-            return self._stand_in(
+            return self._error_for(
                 line, ErrorData(code=-32700, message="the response is not valid JSON-RPC")
             )
 
-    def _stand_in(self, line: bytearray, error: ErrorData | None = None) -> JSONRPCError | None:
+    def _error_for(self, line: bytearray, error: ErrorData | None = None) -> JSONRPCError | None:
         """Return an error for the request that a line answers; its id is at one of the ends."""
         id = _FIRST_ID.match(line[:_EDGE_BYTES]) or _LAST_ID.search(line[-_EDGE_BYTES:])
         if id is None or b'"jsonrpc"' not in line:

@@ -6,24 +6,25 @@ import asyncio
 import contextlib
 import json
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from importlib.metadata import version
 from typing import Any
 
+import httpx2
 from mcp import Client, MCPError, types
+from mcp.client.sse import sse_client
 from mcp.client.streamable_http import streamable_http_client
 from mcp.client.subscriptions import ListenNotSupportedError, SubscriptionLost
 
 from vgd_kernel.features.agents.calling.mcp_process import ServerProcess
 from vgd_kernel.features.agents.calling.mcp_sign_in import sign_in_auth
-from vgd_kernel.features.agents.calling.mcp_sse import FALLBACK_STATUSES, sse_transport
 from vgd_kernel.features.agents.calling.sdk_http import Exchange, SiteAuth, exchange, open_client
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.guard import guard_of
 from vgd_kernel.system.tasks import cancel_and_wait
 
-MOST_PAGES = 100
+MAX_PAGES = 100
 """Limit for one listing, in case a server paginates forever."""
 
 CLOSE_S = 0.8
@@ -168,13 +169,13 @@ class McpSession:
             client_info=types.Implementation(
                 name="VisualGridDev", version=version("visualgriddev")
             ),
-            message_handler=self._hear,
+            message_handler=self._on_message,
             elicitation_callback=self._elicit if link.inquiries else None,
             validate_tool_results=False,  # `ToolList` does, with errors that say whose fault it is
             cache=None,
         )
 
-    async def _hear(self, message: Any) -> None:
+    async def _on_message(self, message: Any) -> None:
         if isinstance(message, types.ToolListChangedNotification):
             self._on_tools_changed()
 
@@ -234,7 +235,7 @@ async def _fill_in(
 async def listing(fetch: Callable[..., Awaitable[Any]], name: str) -> list[dict[str, Any]]:
     """Return the items of all pages as JSON data."""
     items, cursor = [], None
-    for _ in range(MOST_PAGES):
+    for _ in range(MAX_PAGES):
         page = await fetch(cursor=cursor)
         items += [as_data(item) for item in getattr(page, name)]
         if not (cursor := page.next_cursor):
@@ -245,3 +246,58 @@ async def listing(fetch: Callable[..., Awaitable[Any]], name: str) -> list[dict[
 def as_data(model: Any) -> dict[str, Any]:
     """Return a value of the SDK as JSON data."""
     return dict(model.model_dump(mode="json", by_alias=True, exclude_none=True))
+
+
+# The HTTP+SSE transport of MCP 2024-11-05, whose session lasts as long as one response.
+
+FALLBACK_STATUSES = (400, 404, 405)
+"""Responses to the handshake after which the specification has clients try this transport."""
+
+
+class _WatchedStream(httpx2.AsyncByteStream):
+    """A response body that calls back when it ends."""
+
+    def __init__(self, stream: httpx2.AsyncByteStream, on_end: Callable[[], None]) -> None:
+        self._stream = stream
+        self._on_end = on_end
+
+    async def __aiter__(self) -> AsyncIterator[bytes]:
+        try:
+            # calls report the cause; the SDK would also print a traceback into the notebook
+            with contextlib.suppress(httpx2.TransportError, httpx2.SSEError):
+                async for chunk in self._stream:
+                    yield chunk
+        finally:
+            self._on_end()
+
+    async def aclose(self) -> None:
+        await self._stream.aclose()
+
+
+def sse_transport(url: str, http: httpx2.AsyncClient, on_end: Callable[[], None]) -> Any:
+    """Return the transport over an open client, which it uses alone.
+
+    ``on_end`` is called when the stream ends or a message cannot be posted. The SDK only logs
+    these, and would leave every later call waiting.
+    """
+    send = http.send
+
+    async def watching(request: httpx2.Request, **options: Any) -> httpx2.Response:
+        try:
+            response = await send(request, **options)
+        except Exception:
+            if request.method == "POST":
+                on_end()
+            raise
+        if request.method == "GET" and response.is_success:
+            assert isinstance(response.stream, httpx2.AsyncByteStream), "so is the client"
+            response.stream = _WatchedStream(response.stream, on_end)
+        elif request.method == "POST" and response.is_error:
+            on_end()
+        return response
+
+    def client(*_: Any, **__: Any) -> Any:
+        return contextlib.nullcontext(http)
+
+    http.send = watching  # type: ignore[method-assign]  # event hooks do not see network errors
+    return sse_client(url, httpx_client_factory=client, max_sse_event_size=None)

@@ -24,7 +24,7 @@ from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.system.tasks import cancel_and_wait
 
-PATIENCE_S = 600.0
+SIGN_IN_TIMEOUT_S = 600.0
 """Sign-in timeout; the SDK discards a pending sign-in after ten minutes."""
 
 _PAGE_HEADERS = [(b"content-type", b"text/plain; charset=utf-8"), (b"cache-control", b"no-store")]
@@ -91,10 +91,10 @@ async def _sign_in(link: RouterLink, auth: UserAuth, challenge: Challenge | None
         ctx.log(f"{text} {request.url}", level="warn")
         pasted = asyncio.ensure_future(inquiries.ask(text, details=request.url))
         done, _ = await asyncio.wait(
-            (returned, pasted), timeout=PATIENCE_S, return_when=asyncio.FIRST_COMPLETED
+            (returned, pasted), timeout=SIGN_IN_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED
         )
         if not done:
-            raise AuthorizationFailedError(f"sign-in timed out after {PATIENCE_S:g} s")
+            raise AuthorizationFailedError(f"sign-in timed out after {SIGN_IN_TIMEOUT_S:g} s")
         await auth.finish_authorization(str(done.pop().result()).strip())
     finally:
         release()

@@ -63,7 +63,7 @@ def _abort(failure: CallFailedError) -> httpx2.SSEError:
     return httpx2.SSEError(str(failure))
 
 
-class _Limited(httpx2.AsyncByteStream):
+class _LimitedStream(httpx2.AsyncByteStream):
     """A response body with a size limit, which applies per event to server-sent events."""
 
     def __init__(self, stream: httpx2.AsyncByteStream, target: Target, *, has_events: bool) -> None:
@@ -126,7 +126,7 @@ async def open_client(
             raise _abort(CallFailedError(text, "EPROTO"))
         assert isinstance(response.stream, httpx2.AsyncByteStream), "the client is asynchronous"
         has_events = headers.get("content-type", "").lower().startswith("text/event-stream")
-        response.stream = _Limited(response.stream, target, has_events=has_events)
+        response.stream = _LimitedStream(response.stream, target, has_events=has_events)
 
     def make() -> httpx2.AsyncClient:  # reads certificates
         return httpx2.AsyncClient(

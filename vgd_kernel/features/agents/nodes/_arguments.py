@@ -14,7 +14,7 @@ from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.js.mustache import compile_template, tokenize
 from vgd_kernel.model.tool_context import listed_names, missing_property
 
-MOST_FIELDS = 100
+MAX_FIELDS = 100
 """Limit for one form; further arguments can come from the message."""
 
 _UNSET = "(from the message)"
@@ -40,7 +40,7 @@ def form_schema(schema: Mapping[str, Any]) -> dict[str, Any]:
     Nothing else of it is taken over, neither references nor hints for the canvas.
     """
     properties, required = schema.get("properties"), schema.get("required")
-    fields = list(properties.items())[:MOST_FIELDS] if isinstance(properties, dict) else []
+    fields = list(properties.items())[:MAX_FIELDS] if isinstance(properties, dict) else []
     needed = required if isinstance(required, list) else []
     drawn = {name: _drawn(name, _plain(part, schema), name in needed) for name, part in fields}
     return {"type": "object", "properties": drawn}

@@ -44,7 +44,7 @@ def answered(msg: Message, reply: Reply) -> Message:
     return {**msg, "payload": reply.payload, **reply.properties}
 
 
-class Calling:
+class CallHandler:
     """The handler of a node that makes one call for each message; answers keep their order.
 
     Attributes:

@@ -28,10 +28,10 @@ from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.pieces import TEXT, Pieces
 from vgd_kernel.system.retry import backoff_s
 
-MOST_TASKS = 10_000
+MAX_TASKS = 10_000
 """Limit of open tasks per node; further messages wait, which slows the flow's sources."""
 
-PATIENCE_S = 10.0
+MAX_STREAM_S = 10.0
 """Longest time for which a stream is held open; most tasks end within it."""
 
 _KEY = f"{LASTING}a2a task:"
@@ -131,14 +131,14 @@ class OpenTasks:
         self._stream = node.stream
         self._agent = agent
         self._limit_s = limit_s
-        self._room = asyncio.Semaphore(MOST_TASKS)
+        self._slots = asyncio.Semaphore(MAX_TASKS)
         self._open: dict[str, _Task] = {}
         self.receive = ctx.parallel(self._admit, at_once=node.at_once, in_order=False)
         self._caller = router_of(ctx.service).caller(ctx, self.receive if node.keep else None)
         ctx.offer("tasks", self._list, reads=True)
         for key, record in tuple(ctx.state.items()):
             if key.startswith(_KEY):
-                ctx.spawn(self._see_through(_Task(**clone_value(record))))
+                ctx.spawn(self._follow(_Task(**clone_value(record))))
 
     def _list(self) -> list[dict[str, Any]]:
         return [
@@ -149,10 +149,10 @@ class OpenTasks:
 
     async def _admit(self, msg: Message) -> None:
         task = _Task(dict(msg), secrets.token_urlsafe(24), self._ctx.time())
-        self._ctx.spawn(self._see_through(task))
+        self._ctx.spawn(self._follow(task))
         await task.known.wait()
 
-    async def _see_through(self, task: _Task) -> None:
+    async def _follow(self, task: _Task) -> None:
         """Follow a task to its end. A stop leaves it in the state; ``ctx.cancel`` cancels it."""
         ctx, has_ended = self._ctx, False
 
@@ -163,7 +163,7 @@ class OpenTasks:
                 has_ended, result = True, pieces.end(answered(msg, reply))
             return [result] if task.state == "completed" else [None, result]
 
-        async with self._room:
+        async with self._slots:
             self._open[task.token] = task
             self._agent.listeners[task.token] = task.notified.set
             if task.id:
@@ -199,8 +199,8 @@ class OpenTasks:
 
         agent = self._agent
         push = {"url": agent.push_url, "token": task.token} if agent.push_url else None
-        patience_s = min(PATIENCE_S, agent.link.target.policy.timeout_s / 2)
-        first_s, looks, complaint = 0.25, 0, ""
+        patience_s = min(MAX_STREAM_S, agent.link.target.policy.timeout_s / 2)
+        first_s, polls, last_code = 0.25, 0, ""
         while True:
             follows = pieces.is_heard or not (task.id or push)
             options = {"push": push, "patience_s": patience_s * follows, "said": task.said}
@@ -217,14 +217,14 @@ class OpenTasks:
             except CallFailedError as error:
                 if not task.id or error.code in _FINAL:
                     raise
-                if complaint != error.code:
+                if last_code != error.code:
                     self._ctx.log(f"{error} The task remains open.", level="warn", msg=task.msg)
-                complaint, follows = error.code, False
+                last_code, follows = error.code, False
             else:
                 task.state = reply.properties["task"]["state"]
                 if task.state not in _AT_WORK:
                     return reply
-                push, complaint = None, ""  # the agent has the address now
+                push, last_code = None, ""  # the agent has the address now
                 if agent.push_url:
                     first_s = agent.look_every_s
             left_s = task.time + self._limit_s - self._ctx.time()
@@ -235,11 +235,11 @@ class OpenTasks:
                     "ETIMEDOUT",
                 )
             if not (follows and pieces.is_heard):
-                pause_s = backoff_s(looks, first_s, agent.look_every_s)
+                pause_s = backoff_s(polls, first_s, agent.look_every_s)
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(min(pause_s, left_s)):
                         await task.notified.wait()
-                looks += 1
+                polls += 1
 
     def _thread(self, msg: Message) -> dict[str, str]:
         """Return the A2A context that a message continues, and the task that it answers."""

@@ -79,7 +79,7 @@ class AskTheCaller(Node):
             }
         forms = {name: parse_schema(need.form) for name, need in rows.items() if need.form.strip()}
 
-        async def go_on(question: Question, answer: Any) -> None:
+        async def resume(question: Question, answer: Any) -> None:
             names = list(question.details[REQUESTS])
             is_by_name = isinstance(answer, dict) and answer.keys() <= set(names)
             values = answer if is_by_name else {names[0]: answer}  # as typed at the canvas
@@ -88,7 +88,7 @@ class AskTheCaller(Node):
         def show_count(count: int) -> None:
             ctx.status(*(("yellow", "ring", f"{count} waiting") if count else ()))
 
-        people = ctx.people(go_on, on_change=show_count)
+        people = ctx.people(resume, on_change=show_count)
 
         async def receive(msg: Message) -> None:
             requests: dict[str, dict[str, Any]] = {

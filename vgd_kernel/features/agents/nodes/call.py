@@ -11,7 +11,7 @@ from vgd_kernel.features.agents.calls import Call, Target
 from vgd_kernel.features.agents.nodes._calling import (
     CALLING_FORM,
     COLOR,
-    Calling,
+    CallHandler,
     CallingNode,
     router_of,
 )
@@ -24,7 +24,7 @@ from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 from vgd_kernel.model.node import config_field
 
-MOST_PLACES = 256
+MAX_SERVICES = 256
 """Limit of services that one node connects to, since messages can name any number."""
 
 
@@ -95,8 +95,10 @@ class CallNode(CallingNode):
         def route(text: str) -> tuple[Link, Address]:
             address = shared.target.address.join(text) if shared else Address.parse(text)
             if address.place not in links:
-                if shared or len(links) >= MOST_PLACES:
-                    allowed = shared.target.address if shared else f"at most {MOST_PLACES} services"
+                if shared or len(links) >= MAX_SERVICES:
+                    allowed = (
+                        shared.target.address if shared else f"at most {MAX_SERVICES} services"
+                    )
                     raise AddressError(f"The address is {address!s:.200}; expected {allowed}.")
                 links[address.place] = router_of(ctx.service).link(Target(address), ctx)
             return links[address.place], address
@@ -107,4 +109,4 @@ class CallNode(CallingNode):
             link, address = fixed or route(str(msg.get("address") or ""))
             return link, Call(address, msg.get("payload"), options)
 
-        return Calling(ctx, self, prepare).receive
+        return CallHandler(ctx, self, prepare).receive

@@ -8,7 +8,7 @@ from typing import Any
 
 from vgd_kernel.features.agents.calls import Call
 from vgd_kernel.features.agents.nodes import _arguments, _mcp
-from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, Calling, CallingNode
+from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, CallHandler, CallingNode
 from vgd_kernel.features.agents.nodes._target_config import shared_by
 from vgd_kernel.features.agents.router import Link
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, text_field
@@ -71,7 +71,7 @@ class McpPrompt(CallingNode):
             arguments = _arguments.with_payload(fixed(msg), payload, schema)
             return link, _mcp.call_of(link, f"prompt:{name}", arguments)
 
-        return Calling(ctx, self, prepare).receive
+        return CallHandler(ctx, self, prepare).receive
 
 
 def _schema(prompt: Mapping[str, Any]) -> dict[str, Any]:

@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 from vgd_kernel.features.agents.calls import Call
 from vgd_kernel.features.agents.nodes import _mcp
-from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, Calling, CallingNode
+from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, CallHandler, CallingNode
 from vgd_kernel.features.agents.nodes._target_config import shared_by
 from vgd_kernel.features.agents.router import Link
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, text_field
@@ -76,4 +76,4 @@ class McpResource(CallingNode):
             ) or str(msg.get("uri") or "")
             return link, _mcp.call_of(link, f"resource:{uri}" if uri else "list:resources")
 
-        return Calling(ctx, self, prepare).receive
+        return CallHandler(ctx, self, prepare).receive

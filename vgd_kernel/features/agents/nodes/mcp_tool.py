@@ -9,7 +9,7 @@ from typing import Any
 
 from vgd_kernel.features.agents.calls import Call, CallFailedError
 from vgd_kernel.features.agents.nodes import _arguments, _mcp
-from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, Calling, CallingNode
+from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, CallHandler, CallingNode
 from vgd_kernel.features.agents.nodes._target_config import shared_by
 from vgd_kernel.features.agents.router import Link
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, text_field
@@ -81,7 +81,7 @@ class McpTool(CallingNode):
             arguments = _arguments.with_payload(fixed(msg), payload, schema)
             return server.link, _mcp.call_of(server.link, name, arguments)
 
-        calling = Calling(ctx, self, prepare)
+        calling = CallHandler(ctx, self, prepare)
         for_agents = _arguments.fixed_arguments(ctx, self.arguments, is_strict=True)
 
         async def tools() -> Sequence[Tool]:

@@ -8,7 +8,7 @@ from typing import ClassVar, Literal, Self
 from pydantic import Field
 
 from vgd_kernel.features.agents.nodes._calling import COLOR
-from vgd_kernel.features.agents.offers import PROTOCOLS, Offers, Terms
+from vgd_kernel.features.agents.offers import PROTOCOLS, Offers, OfferSettings
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import checked
@@ -106,7 +106,7 @@ class Offer(NodeWithCredentials):
 
     def start(self, ctx: Context) -> None:
         """Serve the offer."""
-        terms = Terms(
+        terms = OfferSettings(
             name=ctx.name or ctx.id,
             description=self.description.strip(),
             nodes=tuple(dict.fromkeys(self.tools)),

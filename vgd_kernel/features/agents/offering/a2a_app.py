@@ -25,10 +25,10 @@ from vgd_kernel.features.agents.offering.a2a_legacy import (
     with_final_mark,
     with_legacy_fields,
 )
-from vgd_kernel.features.agents.offering.a2a_push import Guard, Pusher
+from vgd_kernel.features.agents.offering.a2a_push import Pusher, PushGuard
 from vgd_kernel.features.agents.offering.a2a_tasks import Tasks
 from vgd_kernel.features.agents.offering.catalogue import Entry
-from vgd_kernel.features.agents.offering.offering import BASE, CALLER, CARD, Offering
+from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, Offering
 from vgd_kernel.model.network import AsgiApp
 
 _MODES = ["text/plain", "application/json"]
@@ -46,7 +46,7 @@ class _Contexts(DefaultServerCallContextBuilder):
 @contextlib.asynccontextmanager
 async def serving(offering: Offering) -> AsyncIterator[AsgiApp]:
     """Yield the application."""
-    guard = Guard(offering.terms.push_hosts)
+    guard = PushGuard(offering.terms.push_hosts)
     pusher = Pusher(offering.ctx, guard)
     tasks = Tasks(offering, pusher)
     handler, contexts = Handler(offering, tasks, guard), _Contexts()

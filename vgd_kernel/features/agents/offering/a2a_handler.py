@@ -20,15 +20,15 @@ from a2a.utils.task import apply_history_length, validate_history_length, valida
 
 from vgd_kernel.features.agents.offering.a2a_legacy import is_legacy
 from vgd_kernel.features.agents.offering.a2a_parts import choose, request_of
-from vgd_kernel.features.agents.offering.a2a_push import Guard
+from vgd_kernel.features.agents.offering.a2a_push import PushGuard
 from vgd_kernel.features.agents.offering.a2a_tasks import ARTIFACT, ENDS, RESTS, Job, Tasks
+from vgd_kernel.features.agents.offering.context import CALLER, Offering
 from vgd_kernel.features.agents.offering.gate import RefusalError
 from vgd_kernel.features.agents.offering.needs import answer_from
-from vgd_kernel.features.agents.offering.offering import CALLER, Offering
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.trace_context import TraceContext
 
-MOST_PUSHES = 10
+MAX_PUSHES = 10
 """Limit of push notification URLs per task."""
 
 Config = types.TaskPushNotificationConfig
@@ -37,7 +37,7 @@ Config = types.TaskPushNotificationConfig
 class Handler(RequestHandler):
     """The A2A request handler of one offer; the specification describes each operation."""
 
-    def __init__(self, offering: Offering, tasks: Tasks, guard: Guard) -> None:
+    def __init__(self, offering: Offering, tasks: Tasks, guard: PushGuard) -> None:
         self._offering = offering
         self._tasks = tasks
         self._guard = guard
@@ -233,9 +233,9 @@ def _add_push(job: Job, config: Config, context: ServerCallContext) -> Config:
     stored = Config()
     stored.CopyFrom(config)
     stored.task_id, stored.id = job.task.id, config.id or job.task.id
-    if stored.id not in job.pushes and len(job.pushes) >= MOST_PUSHES:
+    if stored.id not in job.pushes and len(job.pushes) >= MAX_PUSHES:
         raise errors.InvalidParamsError(
-            f"The task has reached the limit of {MOST_PUSHES} push URLs. Delete one."
+            f"The task has reached the limit of {MAX_PUSHES} push URLs. Delete one."
         )
     job.pushes[stored.id] = stored
     job.legacy_pushes &= job.pushes.keys() - {stored.id}

@@ -11,7 +11,7 @@ from a2a import types
 from google.protobuf.json_format import MessageToDict, ParseDict, ParseError
 from google.protobuf.struct_pb2 import Value
 
-from vgd_kernel.features.agents.calling.a2a_task import whole_numbers
+from vgd_kernel.features.agents.calling.a2a_task import restore_integers
 from vgd_kernel.features.agents.offering.answers import Answer
 from vgd_kernel.features.agents.offering.catalogue import Entry
 from vgd_kernel.features.agents.offering.needs import arguments_from
@@ -27,7 +27,9 @@ def request_of(message: types.Message) -> dict[str, Any]:
         if part.HasField("raw") or part.HasField("url")
     ]
     data = [
-        whole_numbers(MessageToDict(part.data)) for part in message.parts if part.HasField("data")
+        restore_integers(MessageToDict(part.data))
+        for part in message.parts
+        if part.HasField("data")
     ]
     return {
         "protocol": "a2a",
@@ -35,7 +37,7 @@ def request_of(message: types.Message) -> dict[str, Any]:
         "text": "\n".join(part.text for part in message.parts if part.HasField("text")),
         "data": data[0] if data else None,
         "files": files,
-        "metadata": whole_numbers(MessageToDict(message.metadata))
+        "metadata": restore_integers(MessageToDict(message.metadata))
         if message.metadata.fields
         else {},
     }
@@ -108,7 +110,7 @@ def _of_block(block: dict[str, Any]) -> types.Part:
     return types.Part(url=block["uri"], filename=block.get("name", ""), media_type=media_type)
 
 
-def said(task: types.Task, parts: Iterable[types.Part]) -> types.Message:
+def agent_message(task: types.Task, parts: Iterable[types.Part]) -> types.Message:
     """Return a message of the agent about a task."""
     ids = {"message_id": uuid.uuid4().hex, "task_id": task.id, "context_id": task.context_id}
     return types.Message(role=types.Role.ROLE_AGENT, parts=parts, **ids)

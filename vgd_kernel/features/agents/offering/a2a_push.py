@@ -28,11 +28,11 @@ ATTEMPTS = 4
 
 TIMEOUT_S = 10.0
 
-MOST_WAITING = 20
+MAX_QUEUED = 20
 """Queue limit per URL; the oldest notification is dropped, as later ones supersede it."""
 
 
-class Guard(aiohttp.ThreadedResolver):
+class PushGuard(aiohttp.ThreadedResolver):
     """A DNS resolver that rejects private addresses."""
 
     def __init__(self, allowed: Sequence[str]) -> None:
@@ -86,7 +86,7 @@ class Guard(aiohttp.ThreadedResolver):
 class Pusher:
     """Sends the notifications of one offer, in order for each task and address."""
 
-    def __init__(self, ctx: Context, guard: Guard) -> None:
+    def __init__(self, ctx: Context, guard: PushGuard) -> None:
         self._ctx = ctx
         self._guard = guard
         connector = aiohttp.TCPConnector(resolver=guard, use_dns_cache=False)
@@ -104,7 +104,7 @@ class Pusher:
         """Send a ``StreamResponse`` or a 0.3 task as JSON; a failure reaches the catch nodes."""
         key = (config.task_id, config.id)
         if key not in self._waiting:
-            self._waiting[key] = deque(maxlen=MOST_WAITING)
+            self._waiting[key] = deque(maxlen=MAX_QUEUED)
             self._ctx.spawn(self._drain(key, config))
         self._waiting[key].append(event)
 

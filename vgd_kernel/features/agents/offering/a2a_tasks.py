@@ -19,18 +19,18 @@ from google.protobuf.json_format import MessageToDict
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.a2a_legacy import legacy_notification
-from vgd_kernel.features.agents.offering.a2a_parts import data_part, parts_of, said
+from vgd_kernel.features.agents.offering.a2a_parts import agent_message, data_part, parts_of
 from vgd_kernel.features.agents.offering.a2a_push import Pusher
 from vgd_kernel.features.agents.offering.answers import Answer
-from vgd_kernel.features.agents.offering.call import TURN, Call
-from vgd_kernel.features.agents.offering.offering import Offering
+from vgd_kernel.features.agents.offering.call import TURN, IncomingCall
+from vgd_kernel.features.agents.offering.context import Offering
 from vgd_kernel.features.agents.offers import PROGRESS
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.pieces import TEXT
 
-MOST_FINISHED = 200
-MOST_FINISHED_BYTES = 32_000_000
+MAX_FINISHED = 200
+MAX_FINISHED_BYTES = 32_000_000
 """Limits on the finished tasks that can still be fetched; the oldest are evicted."""
 
 ARTIFACT = "answer"
@@ -69,7 +69,7 @@ class Job:
 
     task: types.Task
     owner: str
-    call: Call | None = None
+    call: IncomingCall | None = None
     pushes: dict[str, types.TaskPushNotificationConfig] = field(default_factory=dict)
     legacy_pushes: set[str] = field(default_factory=set)
     listeners: list[asyncio.Queue[Any]] = field(default_factory=list)
@@ -108,7 +108,7 @@ class Tasks:
             for queue in job.listeners:
                 queue.put_nowait(None)
 
-    def add(self, call: Call, message: types.Message, context_id: str) -> Job:
+    def add(self, call: IncomingCall, message: types.Message, context_id: str) -> Job:
         """Return the task for a new call."""
         task = types.Task(id=call.id, context_id=context_id)
         job = self.jobs[call.id] = Job(task, call.caller, is_known=False)
@@ -124,8 +124,8 @@ class Tasks:
         job.task.history[-1].task_id = job.task.id
         job.task.history[-1].context_id = job.task.context_id
 
-    def _attach(self, job: Job, call: Call) -> None:
-        job.call, call.listener = call, partial(self._hear, job, call)
+    def _attach(self, job: Job, call: IncomingCall) -> None:
+        job.call, call.listener = call, partial(self._on_event, job, call)
 
     async def persist(self, job: Job) -> None:
         """Wait until the task's current state is stored."""
@@ -161,7 +161,9 @@ class Tasks:
     def set_status(self, job: Job, state: Any, parts: list[types.Part] | None = None) -> None:
         """Change the state of a task and notify its listeners."""
         task = job.task
-        status = types.TaskStatus(state=state, message=said(task, parts) if parts else None)
+        status = types.TaskStatus(
+            state=state, message=agent_message(task, parts) if parts else None
+        )
         status.timestamp.FromNanoseconds(int(self._ctx.time() * 1000) * 10**6)
         task.status.CopyFrom(status)
         ids = {"task_id": task.id, "context_id": task.context_id}
@@ -189,7 +191,7 @@ class Tasks:
             last_chunk=is_last,
         )
 
-    def _hear(self, job: Job, call: Call, kind: str, payload: Any) -> None:
+    def _on_event(self, job: Job, call: IncomingCall, kind: str, payload: Any) -> None:
         if kind == TURN:
             self._turn(job, call)
         elif kind == PROGRESS:
@@ -201,7 +203,7 @@ class Tasks:
             event = self._artifact(job, parts, append=append, is_last=False)
             self._publish(job, event, is_pushed=False)
 
-    def _turn(self, job: Job, call: Call) -> None:
+    def _turn(self, job: Job, call: IncomingCall) -> None:
         outcome, question, state = call.outcome, call.question, job.task.status.state
         if isinstance(outcome, CallFailedError):
             self._finish(job, _ENDS_BY_CODE.get(outcome.code, TaskState.TASK_STATE_FAILED), outcome)
@@ -255,8 +257,7 @@ class Tasks:
         keys += self._store(job)
         self._finished[job.task.id] = job.task.ByteSize()
         while len(self._finished) > 1 and (
-            len(self._finished) > MOST_FINISHED
-            or sum(self._finished.values()) > MOST_FINISHED_BYTES
+            len(self._finished) > MAX_FINISHED or sum(self._finished.values()) > MAX_FINISHED_BYTES
         ):
             oldest = next(iter(self._finished))
             del self._finished[oldest], self.jobs[oldest]

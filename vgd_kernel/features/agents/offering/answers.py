@@ -12,7 +12,7 @@ from vgd_kernel.features.agents.calling.payloads import encode
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.message import UNDEFINED, Message
 
-MOST_ANSWER_BYTES = 16_000_000
+MAX_ANSWER_BYTES = 16_000_000
 """Matches the router's response limit, so that flows can call each other."""
 
 _BLOCKS = {
@@ -86,15 +86,15 @@ def answer_of(msg: Message) -> Answer:
 
 
 def check_size(size_bytes: int) -> None:
-    """Refuse an answer above `MOST_ANSWER_BYTES`.
+    """Refuse an answer above `MAX_ANSWER_BYTES`.
 
     Raises:
         CallFailedError: It is larger.
     """
-    if size_bytes > MOST_ANSWER_BYTES:
+    if size_bytes > MAX_ANSWER_BYTES:
         raise CallFailedError(
             f"The response is {size_bytes / 1000000.0:,.1f} MB; the limit is "
-            f"{MOST_ANSWER_BYTES // 10**6} MB. Request less data, or have the flow return a "
+            f"{MAX_ANSWER_BYTES // 10**6} MB. Request less data, or have the flow return a "
             "link.",
             "ETOOLARGE",
         )

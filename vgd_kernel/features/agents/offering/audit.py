@@ -8,7 +8,7 @@ from typing import Any
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.platform_context import platform
 
-MOST_RECENT = 200
+MAX_RECENT = 200
 
 QUIET_S = 1.0
 """Refusals are logged, and the status changes, at most this often; all are counted."""
@@ -23,7 +23,7 @@ class Audit:
 
     def __init__(self, ctx: Context, address: str) -> None:
         """Show the address beside the node."""
-        self.recent: deque[dict[str, Any]] = deque(maxlen=MOST_RECENT)
+        self.recent: deque[dict[str, Any]] = deque(maxlen=MAX_RECENT)
         self._ctx = platform(ctx)
         self._address = address
         self._totals = {"calls": 0, "failed": 0, "refused": 0}

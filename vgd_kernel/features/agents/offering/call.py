@@ -15,7 +15,7 @@ from vgd_kernel.model.people import Question
 TURN = "turn"
 """The event kind for a call that finishes, starts waiting for its caller, or resumes."""
 
-MOST_NEWS = 100_000
+MAX_QUEUED_CHUNKS = 100_000
 """Limit of chunks queued for a slow caller; further ones are dropped."""
 
 RECORDED = ("caller", "protocol", "kind", "name", "arguments", "properties", "attempts", "since_s")
@@ -23,7 +23,7 @@ RECORDED = ("caller", "protocol", "kind", "name", "arguments", "properties", "at
 
 
 @dataclass(eq=False)
-class Call:
+class IncomingCall:
     """An incoming call, managed by `Calls`.
 
     Attributes:
@@ -65,11 +65,11 @@ class Call:
     streamed: int = 0
     _news: asyncio.Queue[tuple[str, Any]] = field(default_factory=asyncio.Queue)
 
-    def tell(self, kind: str, payload: Any = None) -> None:
+    def notify(self, kind: str, payload: Any = None) -> None:
         """Pass an event to the listener, or queue it for `news`."""
         if self.listener is not None:
             self.listener(kind, payload)
-        elif kind == TURN or self._news.qsize() < MOST_NEWS:
+        elif kind == TURN or self._news.qsize() < MAX_QUEUED_CHUNKS:
             self._news.put_nowait((kind, payload))
 
     async def news(self) -> tuple[str, Any] | None:

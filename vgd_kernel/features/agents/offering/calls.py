@@ -16,11 +16,11 @@ from typing import Any
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.answers import Answer, answer_of, check_size
 from vgd_kernel.features.agents.offering.audit import Audit
-from vgd_kernel.features.agents.offering.call import RECORDED, TURN, Call
+from vgd_kernel.features.agents.offering.call import RECORDED, TURN, IncomingCall
 from vgd_kernel.features.agents.offering.catalogue import Catalogue, Entry
 from vgd_kernel.features.agents.offering.gate import ANONYMOUS, RefusalError
 from vgd_kernel.features.agents.offering.needs import is_for_caller
-from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, Terms
+from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, OfferSettings
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
 from vgd_kernel.model.message import Message, clone_value
@@ -30,17 +30,17 @@ from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.tools import ArgumentError, Tool
 from vgd_kernel.model.trace_context import TraceContext
 
-MOST_OPEN = 5000
+MAX_OPEN = 5000
 """Limit of running and waiting calls together."""
 
-MOST_ATTEMPTS = 3
+MAX_ATTEMPTS = 3
 """A task whose worker died this often may be the cause of the crashes."""
 
 HOUR_S = 3600.0
 WAIT_S = 30 * 24 * HOUR_S
 """Lifetime of an open question or an unfetched response; one hour for MCP clients."""
 
-LOOK_S = 2.0
+SWEEP_S = 2.0
 
 _KEY = f"{LASTING}call:"
 
@@ -52,24 +52,28 @@ class Calls:
         on_change: Called with the list or URI that a *tell the caller* node reports as changed.
     """
 
-    def __init__(self, ctx: Context, terms: Terms, catalogue: Catalogue, audit: Audit) -> None:
+    def __init__(
+        self, ctx: Context, terms: OfferSettings, catalogue: Catalogue, audit: Audit
+    ) -> None:
         """Restore stored calls and listen for responses."""
         self.on_change: Callable[[str], None] | None = None
         self._ctx = platform(ctx)
         self._terms = terms
         self._catalogue = catalogue
         self._audit = audit
-        self._open: dict[str, Call] = {}
+        self._open: dict[str, IncomingCall] = {}
         self._working: set[str] = set()
         self._others: dict[str, asyncio.Task[Any] | None] = {}  # calls of other servers' tools
-        self._ctx.on_link_return(self._come_back)
+        self._ctx.on_link_return(self._on_return)
         self._ctx.on_uncaught(self._fail)
         for key, record in ctx.state.items():
             if key.startswith(_KEY):
                 fields = {name: clone_value(record[name]) for name in RECORDED}
-                self._add(Call(key.removeprefix(_KEY), **fields, changed_s=record["changed_s"]))
+                self._add(
+                    IncomingCall(key.removeprefix(_KEY), **fields, changed_s=record["changed_s"])
+                )
         self._people = ctx.people(self._approved)
-        ctx.every(LOOK_S, self._look)
+        ctx.every(SWEEP_S, self._sweep)
         ctx.on_close(self._close)
 
     async def resume(self) -> None:
@@ -83,13 +87,13 @@ class Calls:
                 call.changed_s = record["changed_s"]
             elif record["run"] == self._ctx.run_id or call.protocol != "a2a":
                 self._work(call)  # its message may be on its way
-            elif call.attempts >= MOST_ATTEMPTS:
+            elif call.attempts >= MAX_ATTEMPTS:
                 text = f"The flow stopped {call.attempts} times while processing this task."
                 self._end(call, CallFailedError(text, "ECONNRESET"), is_caught=True)
             else:
                 await self._send_again(call)
 
-    async def _send_again(self, call: Call) -> None:
+    async def _send_again(self, call: IncomingCall) -> None:
         try:
             entry = await self._catalogue.find(call.kind, call.name)
         except VgdError as error:
@@ -99,7 +103,7 @@ class Calls:
         await self._ctx.persist(self.keep(call))
         self.send(call, entry)
 
-    def get(self, id: str, caller: str, protocol: str) -> Call | None:
+    def get(self, id: str, caller: str, protocol: str) -> IncomingCall | None:
         """Return an open call, but only to its own caller and protocol."""
         call = self._open.get(id)
         return call if call and (call.caller, call.protocol) == (caller, protocol) else None
@@ -113,7 +117,7 @@ class Calls:
         request: Mapping[str, Any],
         session: str = "",
         trace: TraceContext | None = None,
-    ) -> Call:
+    ) -> IncomingCall:
         """Return a call that `send` then begins; its ``request`` names the ``protocol``.
 
         Raises:
@@ -122,7 +126,7 @@ class Calls:
         """
         try:
             entry.check(arguments)
-            if len(self._working) >= self._terms.at_once or len(self._open) >= MOST_OPEN:
+            if len(self._working) >= self._terms.at_once or len(self._open) >= MAX_OPEN:
                 text = f"The flow is busy with {len(self._open):,} calls. Try again in a moment."
                 raise RefusalError(503, text, {"Retry-After": "1"})
         except FlowError as error:
@@ -137,17 +141,19 @@ class Calls:
         if session:  # a caller cannot access another caller's session
             properties["session"] = session if caller == ANONYMOUS else f"{caller!r}:{session}"
         protocol, now_s = request["protocol"], self._ctx.time()
-        call = Call(id, caller, protocol, entry.kind, entry.name, arguments, properties, 1, now_s)
+        call = IncomingCall(
+            id, caller, protocol, entry.kind, entry.name, arguments, properties, 1, now_s
+        )
         call.timeout_s = entry.entrance.timeout_s if entry.entrance else HOUR_S
         self._add(call)
         self._working.add(id)
         return call
 
-    def _add(self, call: Call) -> None:
+    def _add(self, call: IncomingCall) -> None:
         self._open[call.id] = call
-        call.leave = self._ctx.follow(call.id, partial(self._hear, call))
+        call.leave = self._ctx.follow(call.id, partial(self._on_chunk, call))
 
-    def send(self, call: Call, entry: Entry, *, is_approved: bool = False) -> None:
+    def send(self, call: IncomingCall, entry: Entry, *, is_approved: bool = False) -> None:
         """Hand a call to the flow."""
         if call.outcome is not None:
             return
@@ -175,25 +181,25 @@ class Calls:
         elif call is not None:
             self._end(call, CallFailedError(f'The call to "{call.name}" was declined.', "EDENIED"))
 
-    async def _call_other(self, call: Call, tool: Tool) -> None:
+    async def _call_other(self, call: IncomingCall, tool: Tool) -> None:
         self._others[call.id] = asyncio.current_task()
         try:
             result = await tool.run(call.arguments, call.properties)
         except VgdError as error:
             self._end(call, CallFailedError(str(error), getattr(error, "code", "ETOOL")))
         else:
-            self._come_back(call.id, {"payload": result.value})
+            self._on_return(call.id, {"payload": result.value})
         finally:
             del self._others[call.id]
 
-    def keep(self, call: Call) -> str:
+    def keep(self, call: IncomingCall) -> str:
         """Put a call into the node's state, and return its key there."""
         record = {name: getattr(call, name) for name in (*RECORDED, "changed_s", "timeout_s")}
         self._ctx.state[_KEY + call.id] = {**record, "run": self._ctx.run_id}
         return _KEY + call.id
 
     async def answer(
-        self, call: Call, answer: Any, request: Mapping[str, Any] | None = None
+        self, call: IncomingCall, answer: Any, request: Mapping[str, Any] | None = None
     ) -> None:
         """Answer the question that a call waits for, and resume the call.
 
@@ -211,46 +217,46 @@ class Calls:
         self._work(call)
         await self._ctx.answer_question(question.id, answer)
 
-    def cancel(self, call: Call, reason: str = "The caller canceled the call.") -> None:
+    def cancel(self, call: IncomingCall, reason: str = "The caller canceled the call.") -> None:
         """Cancel a call and the flow's work on it."""
         self._end(call, CallFailedError(reason, "ECANCELED"))
 
-    def release(self, call: Call) -> str:
+    def release(self, call: IncomingCall) -> str:
         """Remove a call, canceling it if it is unfinished; return its state key."""
         if self._open.pop(call.id, None) is not None:
             self.cancel(call)
             self._ctx.state.pop(_KEY + call.id, None)
         return _KEY + call.id
 
-    def _work(self, call: Call) -> None:
+    def _work(self, call: IncomingCall) -> None:
         has_waited = call.question is not None
         self._pause(call)
         self._working.add(call.id)
         call.timer = self._ctx.after(call.timeout_s, self._time_out, call)
         if has_waited:
-            call.tell(TURN)
+            call.notify(TURN)
 
-    def _pause(self, call: Call) -> None:
+    def _pause(self, call: IncomingCall) -> None:
         if call.timer is not None:
             call.timer.cancel()
         call.timer, call.question, call.is_asking = None, None, False
         call.changed_s = self._ctx.time()
         self._working.discard(call.id)
 
-    def _wait(self, call: Call, question: Question) -> None:
+    def _wait(self, call: IncomingCall, question: Question) -> None:
         self._pause(call)
         call.question = question
         call.is_asking = self._terms.asks_caller or is_for_caller(question)
-        call.tell(TURN)
+        call.notify(TURN)
 
-    def _time_out(self, call: Call) -> None:
+    def _time_out(self, call: IncomingCall) -> None:
         text = (
             f'The {call.kind} "{call.name}" did not respond within {call.timeout_s:g} s. Make '
             "sure that the message reaches a link out node in return mode."
         )
         self._end(call, CallFailedError(text, "ETIMEDOUT"), is_caught=True)
 
-    def _hear(self, call: Call, piece: Piece, payload: Any) -> None:
+    def _on_chunk(self, call: IncomingCall, piece: Piece, payload: Any) -> None:
         if piece.kind == QUESTION:
             questions = self._ctx.open_questions()
             if question := next((each for each in questions if each.id == piece.id), None):
@@ -258,7 +264,7 @@ class Calls:
         elif piece.kind == CHANGED and self.on_change is not None:
             self.on_change(payload.strip())
         elif piece.kind in (PROGRESS, LOG):
-            call.tell(piece.kind, payload)
+            call.notify(piece.kind, payload)
         elif piece.kind == TEXT and isinstance(payload, str):
             call.streamed += len(payload)
             try:
@@ -266,9 +272,9 @@ class Calls:
             except CallFailedError as error:
                 self._end(call, error, is_caught=True)
             else:
-                call.tell(TEXT, payload)
+                call.notify(TEXT, payload)
 
-    def _come_back(self, id: str, msg: Message) -> None:
+    def _on_return(self, id: str, msg: Message) -> None:
         call, piece = self._open.get(id), piece_of(msg)
         if call is not None and call.outcome is None and (piece is None or piece.kind == END):
             try:
@@ -284,7 +290,7 @@ class Calls:
                 self._end(call, CallFailedError(f'"{call.name}" failed: {text:.4000}', "ETOOL"))
 
     def _end(
-        self, call: Call, outcome: Answer | CallFailedError, *, is_caught: bool = False
+        self, call: IncomingCall, outcome: Answer | CallFailedError, *, is_caught: bool = False
     ) -> None:
         if call.outcome is not None:
             return
@@ -303,9 +309,9 @@ class Calls:
         if is_caught and isinstance(outcome, CallFailedError):
             about = {"_msgid": call.id, "topic": call.name, "payload": call.arguments}
             self._ctx.error(outcome, clone_value({**call.properties, **about}))
-        call.tell(TURN)
+        call.notify(TURN)
 
-    def _look(self) -> None:
+    def _sweep(self) -> None:
         """Notice questions that were answered elsewhere, and calls that have waited too long."""
         resting = [call for call in self._open.values() if call.id not in self._working]
         still_open = {each.id for each in self._ctx.open_questions()} if resting else set()
@@ -327,7 +333,7 @@ class Calls:
                 self._end(call, stopped)
             elif call.listener is None and call.outcome is None:
                 call.outcome = stopped  # for a waiting request; the stored record remains
-                call.tell(TURN)
+                call.notify(TURN)
             if call.leave is not None:
                 call.leave()
         self._open.clear()

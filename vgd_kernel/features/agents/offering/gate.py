@@ -14,13 +14,13 @@ import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from vgd_kernel.features.agents.offers import Terms
+from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.system.http import RateLimiter, is_local_host, is_own_origin
 
-MOST_CALLERS = 10_000
+MAX_CALLERS = 10_000
 """Size of the cache of verified tokens; the oldest is evicted."""
 
 PASS_DAYS = 1 / 24
@@ -40,7 +40,7 @@ class RefusalError(FlowError):
 
 
 @dataclass(frozen=True, slots=True)
-class Caller:
+class CallerIdentity:
     """The authenticated identity of a caller.
 
     Attributes:
@@ -57,12 +57,12 @@ class Caller:
 class Gate:
     """Authenticates and rate-limits the requests of one offer."""
 
-    def __init__(self, ctx: Context, terms: Terms) -> None:
+    def __init__(self, ctx: Context, terms: OfferSettings) -> None:
         self._ctx = ctx
         self._terms = terms
         self._signing = hashlib.sha256(f"vgd offer {terms.key}".encode()).digest()
         self._passing = secrets.token_bytes(32)
-        self._known: dict[str, Caller] = {}
+        self._known: dict[str, CallerIdentity] = {}
         self._rate = RateLimiter(terms.per_minute)
 
     def token(self, caller: str, days: float = 30) -> str:
@@ -90,7 +90,9 @@ class Gate:
             raise FlowError(f"Invalid days value {days!r:.80}; expected a number.")
         return jwt.encode({"sub": caller, "exp": int(self._ctx.time() + days * 86400)}, secret)
 
-    def identify(self, headers: Mapping[str, str], peer: str, *, is_open: bool = False) -> Caller:
+    def identify(
+        self, headers: Mapping[str, str], peer: str, *, is_open: bool = False
+    ) -> CallerIdentity:
         """Authenticate a request.
 
         Args:
@@ -123,14 +125,14 @@ class Gate:
                 f"{seen}. Send the header Authorization: Bearer with the endpoint's key or a token."
             )
             raise RefusalError(401, text, _CHALLENGE if token else {"WWW-Authenticate": "Bearer"})
-        return Caller(ANONYMOUS)
+        return CallerIdentity(ANONYMOUS)
 
-    def _holder(self, token: str) -> Caller | None:
+    def _holder(self, token: str) -> CallerIdentity | None:
         import jwt
 
         key = self._terms.key
         if key and hmac.compare_digest(token.encode("latin-1"), key.encode()):
-            return Caller(KEY_HOLDER)
+            return CallerIdentity(KEY_HOLDER)
         if token in self._known:
             return self._known[token]
         for secret in (self._passing, self._signing) if key else (self._passing,):
@@ -140,8 +142,10 @@ class Gate:
                 )
             except jwt.InvalidTokenError:
                 continue
-            self._known[token] = Caller(claims["sub"], claims["exp"], secret is self._passing)
-            if len(self._known) > MOST_CALLERS:
+            self._known[token] = CallerIdentity(
+                claims["sub"], claims["exp"], secret is self._passing
+            )
+            if len(self._known) > MAX_CALLERS:
                 del self._known[next(iter(self._known))]
             return self._known[token]
         return None
@@ -161,7 +165,7 @@ class Gate:
             )
             raise RefusalError(403, text)
 
-    def count(self, caller: Caller, peer: str) -> None:
+    def count(self, caller: CallerIdentity, peer: str) -> None:
         """Take one request from a caller's allowance, which refills evenly.
 
         Raises:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from typing import Any
 from urllib.parse import quote
 
@@ -16,12 +16,12 @@ from starlette.routing import Route
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.answers import Answer
-from vgd_kernel.features.agents.offering.call import Call
-from vgd_kernel.features.agents.offering.catalogue import UnknownEntryError
+from vgd_kernel.features.agents.offering.call import IncomingCall
+from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryError
+from vgd_kernel.features.agents.offering.context import BASE, CALLER, Offering
 from vgd_kernel.features.agents.offering.gate import RefusalError
 from vgd_kernel.features.agents.offering.needs import answer_from
-from vgd_kernel.features.agents.offering.offering import BASE, CALLER, Offering
-from vgd_kernel.features.agents.offering.openapi import describe
+from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.model.trace_context import TraceContext
@@ -93,7 +93,7 @@ class _Api:
             await self._calls.answer(call, answer_from(call.question, body["answer"]))
         return await self._follow(request, call)
 
-    async def _follow(self, request: Request, call: Call) -> Response:
+    async def _follow(self, request: Request, call: IncomingCall) -> Response:
         if "text/event-stream" in request.headers.get("accept", ""):
             events = self._events(request, call)
             return StreamingResponse(events, media_type="text/event-stream")
@@ -113,12 +113,12 @@ class _Api:
         saved = f"attachment; filename*=UTF-8''{quote(outcome.filename or call.name)}"
         return Response(outcome.data, 200, {"Content-Disposition": saved}, outcome.media_type)
 
-    async def _cancel_when_left(self, request: Request, call: Call) -> None:
+    async def _cancel_when_left(self, request: Request, call: IncomingCall) -> None:
         while (await request.receive())["type"] != "http.disconnect":
             pass
         self._calls.cancel(call)
 
-    async def _events(self, request: Request, call: Call) -> AsyncIterator[bytes]:
+    async def _events(self, request: Request, call: IncomingCall) -> AsyncIterator[bytes]:
         try:
             while news := await call.news():
                 yield _event(*news)
@@ -130,14 +130,14 @@ class _Api:
             status, body = _without_answer(request, call)
             yield _event("question" if status == 202 else "error", body)
 
-    async def _rest(self, call: Call) -> None:
+    async def _rest(self, call: IncomingCall) -> None:
         if call.is_asking:
             await self._offering.ctx.persist(self._calls.keep(call))
         else:
             self._calls.release(call)
 
 
-def _without_answer(request: Request, call: Call) -> tuple[int, dict[str, Any]]:
+def _without_answer(request: Request, call: IncomingCall) -> tuple[int, dict[str, Any]]:
     if isinstance(error := call.outcome, CallFailedError):
         return _STATUS.get(error.code, 500), {"error": str(error), "code": error.code}
     url = f"{request.scope[BASE]}/calls/{call.id}"
@@ -159,3 +159,80 @@ async def _body(request: Request) -> Any:
 
 def _event(kind: str, payload: Any) -> bytes:
     return b"event: %s\ndata: %s\n\n" % (kind.encode(), msgspec.json.encode(payload))
+
+
+# The OpenAPI 3.1 document of an offer.
+
+
+def _json(schema: Any) -> dict[str, Any]:
+    return {"content": {"application/json": {"schema": schema}}}
+
+
+def _object(**properties: Any) -> dict[str, Any]:
+    return {"type": "object", "properties": properties}
+
+
+_TEXT = {"type": "string"}
+_QUESTION = _object(
+    question=_TEXT, choices={"type": "array", "items": _TEXT}, details={}, url=_TEXT
+)
+_RESPONSES = {
+    "200": {
+        "description": (
+            "The result. When streamed: text, progress and log events, followed by one end, "
+            "question or error event."
+        ),
+        "content": {"application/json": {"schema": {}}, "text/event-stream": {}, "*/*": {}},
+    },
+    "202": {"description": "The flow has a question. POST the answer to url.", **_json(_QUESTION)},
+    "default": {
+        "description": "The request was rejected or failed.",
+        **_json(_object(error=_TEXT, code=_TEXT)),
+    },
+}
+_SESSION = {"name": "session", "in": "query", "description": "A conversation.", "schema": _TEXT}
+_CALL = {
+    "parameters": [{"name": "id", "in": "path", "required": True, "schema": _TEXT}],
+    "get": {"summary": "Get the pending question or the result.", "responses": _RESPONSES},
+    "post": {
+        "summary": "Answer a call's question.",
+        "requestBody": {"required": True, **_json({**_object(answer={}), "required": ["answer"]})},
+        "responses": _RESPONSES,
+    },
+    "delete": {"summary": "Cancel a call.", "responses": {"204": {"description": "Done."}}},
+}
+
+
+def describe(
+    terms: OfferSettings, tools: Sequence[Entry], url: str, *, is_locked: bool
+) -> dict[str, Any]:
+    """Return the document for callers who reach the offer at a URL, with a token or without."""
+    paths, schemas = {}, {}
+    for tool in tools:
+        place = f"#/components/schemas/{tool.name}"
+        schemas[tool.name] = _moved(tool.schema, place)
+        operation = {"operationId": tool.name, "description": tool.description}
+        body = {"required": True, **_json({"$ref": place})}
+        rest = {"parameters": [_SESSION], "requestBody": body, "responses": _RESPONSES}
+        paths[f"/tools/{tool.name}"] = {"post": {**operation, **rest}}
+    bearer = {"token": {"type": "http", "scheme": "bearer"}}
+    return {
+        "openapi": "3.1.0",
+        "info": {"title": terms.name, "description": terms.description, "version": "1"},
+        "servers": [{"url": url}],
+        "paths": {**paths, "/calls/{id}": _CALL},
+        "components": {"schemas": schemas, "securitySchemes": bearer if is_locked else {}},
+        "security": [{"token": []}] if is_locked else [],
+    }
+
+
+def _moved(schema: Any, place: str) -> Any:
+    """Rewrite a schema's internal references for its location in the document."""
+    if isinstance(schema, list):
+        return [_moved(item, place) for item in schema]
+    if not isinstance(schema, dict):
+        return schema
+    moved = {key: _moved(value, place) for key, value in schema.items()}
+    if isinstance(target := moved.get("$ref"), str) and f"{target}/".startswith("#/"):
+        moved["$ref"] = place + target[1:]
+    return moved

@@ -18,10 +18,10 @@ from pydantic import BaseModel, ValidationError
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.answers import Answer
-from vgd_kernel.features.agents.offering.call import Call
+from vgd_kernel.features.agents.offering.call import IncomingCall
 from vgd_kernel.features.agents.offering.catalogue import Entry
+from vgd_kernel.features.agents.offering.context import CALLER, Offering
 from vgd_kernel.features.agents.offering.needs import ANSWER, Need, is_for_caller, needs_of
-from vgd_kernel.features.agents.offering.offering import CALLER, Offering
 from vgd_kernel.features.agents.offers import LOG, PROGRESS
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.people import Question
@@ -89,7 +89,7 @@ class Round:
             if not stays_open:
                 calls.release(call)
 
-    def _call(self, entry: Entry, arguments: Any) -> Call:
+    def _call(self, entry: Entry, arguments: Any) -> IncomingCall:
         calls, params, http = (
             self._offering.calls,
             self._request.params or {},
@@ -120,7 +120,9 @@ class Round:
         calls.send(call, entry)
         return call
 
-    async def _answer(self, call: Call, question: Question, values: Mapping[str, Any]) -> None:
+    async def _answer(
+        self, call: IncomingCall, question: Question, values: Mapping[str, Any]
+    ) -> None:
         calls = self._offering.calls
         if call.question is not question:
             return  # a canvas user answered first
@@ -148,15 +150,15 @@ class Round:
 
     def _possible(self, question: Question) -> dict[str, Need]:
         """Return the needs that the client can meet."""
-        needs, has = needs_of(question), self._request.session.client_capabilities
+        needs, capabilities = needs_of(question), self._request.session.client_capabilities
         possible = {
             key: need
             for key, need in needs.items()
-            if getattr(has, _CAPABILITIES[need.kind], None) is not None
+            if getattr(capabilities, _CAPABILITIES[need.kind], None) is not None
         }
-        lacking = [need for key, need in needs.items() if need.required and key not in possible]
-        if lacking:
-            names: dict[str, Any] = {_CAPABILITIES[need.kind]: {} for need in lacking}
+        unsupported = [need for key, need in needs.items() if need.required and key not in possible]
+        if unsupported:
+            names: dict[str, Any] = {_CAPABILITIES[need.kind]: {} for need in unsupported}
             raise MCPError(
                 types.MISSING_REQUIRED_CLIENT_CAPABILITY,
                 f"The flow asks {question.text!r:.200}, which requires a client that supports "
@@ -171,7 +173,7 @@ class Round:
         return await session.send_request(request, _RESULTS[need.kind], 3600, related)
 
 
-def _state_of(call: Call) -> str:
+def _state_of(call: IncomingCall) -> str:
     return f"{call.question.id if call.question else ''}.{call.id}"
 
 

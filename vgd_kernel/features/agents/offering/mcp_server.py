@@ -4,32 +4,36 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import secrets
+from base64 import b64encode
 from collections.abc import AsyncIterator, Iterable, Iterator
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
+from urllib.parse import quote
 
 from mcp import MCPError, types
 from mcp.server import subscriptions
 from mcp.server.lowlevel import NotificationOptions, Server
 from mcp.server.models import InitializationOptions
 from mcp.server.session import ServerSession
+from mcp.server.streamable_http import EventCallback, EventMessage, EventStore
+from mcp.server.streamable_http_manager import StreamableHTTPSessionManager
 from mcp.shared.uri_template import UriTemplate
+from mcp.types import JSONRPCMessage
 from mcp.types.version import MODERN_PROTOCOL_VERSIONS
 from pydantic import ValidationError
 
-from vgd_kernel.features.agents.offering import mcp_content
 from vgd_kernel.features.agents.offering.answers import Answer
 from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryError
+from vgd_kernel.features.agents.offering.context import Offering
 from vgd_kernel.features.agents.offering.mcp_rounds import Request, Round
-from vgd_kernel.features.agents.offering.mcp_sessions import MOST_SESSIONS, Sessions
 from vgd_kernel.features.agents.offering.needs import value_from
-from vgd_kernel.features.agents.offering.offering import Offering
 from vgd_kernel.features.agents.offers import Material
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.model.tools import ArgumentError
 
-LOOK_S = 3.0
+POLL_S = 3.0
 """The interval at which the published lists are checked for changes."""
 
 _LISTS: dict[str, tuple[Any, Any]] = {
@@ -37,7 +41,7 @@ _LISTS: dict[str, tuple[Any, Any]] = {
     "prompts": (subscriptions.PromptsListChanged, types.PromptListChangedNotification),
     "resources": (subscriptions.ResourcesListChanged, types.ResourceListChangedNotification),
 }
-_TALKATIVE = ("debug", "info")
+_VERBOSE_LEVELS = ("debug", "info")
 
 
 @dataclass(slots=True)
@@ -116,7 +120,7 @@ class Handlers:
                 if self._lists.get(name, now) != now:
                     self._lists[name] = now
                     await self.announce(name)
-            await asyncio.sleep(LOOK_S)  # toolboxes have no event for a change
+            await asyncio.sleep(POLL_S)  # toolboxes have no event for a change
 
     async def announce(self, what: str) -> None:
         """Notify subscribers that a list, or the resource with a URI, has changed."""
@@ -137,7 +141,7 @@ class Handlers:
             return _Client(request.session, str(meta.get(types.LOG_LEVEL_META_KEY)))
         client = self._clients.pop(id) if id in self._clients else _Client(request.session)
         self._clients[id] = client
-        if len(self._clients) > MOST_SESSIONS:
+        if len(self._clients) > MAX_SESSIONS:
             del self._clients[next(iter(self._clients))]
         return client
 
@@ -147,7 +151,7 @@ class Handlers:
 
     async def _subscribe(self, request: Request, params: Any) -> types.EmptyResult:
         uris = self._client(request).uris
-        if request.method == "resources/subscribe" and len(uris) < MOST_SESSIONS:
+        if request.method == "resources/subscribe" and len(uris) < MAX_SESSIONS:
             await self._resource(params.uri)
             uris.add(params.uri)
         else:
@@ -162,7 +166,7 @@ class Handlers:
         return entries
 
     async def _run(self, request: Request, entry: Entry, arguments: Any) -> Any:
-        wants_logs = self._client(request).level in _TALKATIVE
+        wants_logs = self._client(request).level in _VERBOSE_LEVELS
         return await Round(self._offering, request, wants_logs=wants_logs).run(entry, arguments)
 
     async def _list_tools(self, request: Request, params: Any) -> types.ListToolsResult:
@@ -181,7 +185,7 @@ class Handlers:
         entry = await self._find("tool", params.name)
         try:
             result = await self._run(request, entry, params.arguments or {})
-            return mcp_content.tool_result(result) if isinstance(result, Answer) else result
+            return tool_result(result) if isinstance(result, Answer) else result
         except (FlowError, ValidationError) as error:  # a model can read it, and try otherwise
             return types.CallToolResult(content=[types.TextContent(text=str(error))], is_error=True)
 
@@ -225,7 +229,7 @@ class Handlers:
         with _as_protocol_error():
             result = await self._run(request, entry, values)
             if isinstance(result, Answer):
-                return mcp_content.resource_result(result, params.uri, media_type)
+                return resource_result(result, params.uri, media_type)
             return result
 
     async def _list_prompts(self, request: Request, params: Any) -> types.ListPromptsResult:
@@ -250,7 +254,7 @@ class Handlers:
         with _as_protocol_error():
             result = await self._run(request, entry, arguments)
             if isinstance(result, Answer):
-                return mcp_content.prompt_result(result, entry.description)
+                return prompt_result(result, entry.description)
             return result
 
     async def _complete(self, request: Request, params: Any) -> types.CompleteResult:
@@ -277,3 +281,138 @@ def _as_protocol_error() -> Iterator[None]:
     except (FlowError, ValidationError) as error:
         code = types.INVALID_PARAMS if isinstance(error, ArgumentError) else types.INTERNAL_ERROR
         raise MCPError(code, str(error)) from None
+
+
+# Resumable sessions for MCP versions up to 2025-11-25.
+
+MAX_SESSIONS = 1000
+
+MAX_EVENTS = 2000
+MAX_EVENT_BYTES = 32_000_000
+"""Limits on replayable events across all sessions; the oldest are evicted."""
+
+RETRY_MS = 1000
+
+
+class _Event(NamedTuple):
+    store: EventStore
+    stream: str
+    message: JSONRPCMessage | None
+    size_bytes: int
+
+
+class Sessions(StreamableHTTPSessionManager):
+    """A session manager with a separate event store for each session.
+
+    The SDK names a stream by the id of its request, which is the same in many sessions; with one
+    store for all, a caller would be sent the answers of another.
+
+    Attributes:
+        events: By their id, oldest first.
+    """
+
+    def __init__(self, server: Server[Any]) -> None:
+        super().__init__(server, retry_interval=RETRY_MS, max_sessions=MAX_SESSIONS)
+        self.events: dict[str, _Event] = {}
+        self._size_bytes = 0
+
+    @property
+    def event_store(self) -> EventStore | None:
+        """A new store; the SDK reads this once for each session."""
+        return _Store(self)
+
+    @event_store.setter
+    def event_store(self, shared: EventStore | None) -> None:
+        assert shared is None, "there is no store for all"
+
+    def add(self, event: _Event) -> str:
+        """Keep an event, and return its id."""
+        id = secrets.token_hex(8)
+        self.events[id] = event
+        self._size_bytes += event.size_bytes
+        while len(self.events) > MAX_EVENTS or self._size_bytes > MAX_EVENT_BYTES:
+            self._size_bytes -= self.events.pop(next(iter(self.events))).size_bytes
+        return id
+
+
+class _Store(EventStore):
+    def __init__(self, sessions: Sessions) -> None:
+        self._sessions = sessions
+
+    async def store_event(self, stream_id: str, message: JSONRPCMessage | None) -> str:
+        size_bytes = 0 if message is None else len(message.model_dump_json())
+        return self._sessions.add(_Event(self, stream_id, message, size_bytes))
+
+    async def replay_events_after(
+        self, last_event_id: str, send_callback: EventCallback
+    ) -> str | None:
+        last = self._sessions.events.get(last_event_id)
+        if last is None or last.store is not self:
+            return None
+        while later := self._after(last_event_id, last.stream):  # more may come while it is sent
+            for id, message in later:
+                await send_callback(EventMessage(message, id))
+            last_event_id = later[-1][0]
+        return last.stream
+
+    def _after(self, id: str, stream: str) -> list[tuple[str, JSONRPCMessage]]:
+        later = []
+        for other, event in reversed(self._sessions.events.items()):
+            if other == id:
+                break
+            if event.store is self and event.stream == stream and event.message is not None:
+                later.append((other, event.message))
+        return later[::-1]
+
+
+# Converts a flow's responses to MCP results.
+
+
+def tool_result(answer: Answer) -> types.CallToolResult:
+    """Return the result of a tool; an object is also its structured content."""
+    structured = {"structuredContent": answer.value} if isinstance(answer.value, dict) else {}
+    return types.CallToolResult.model_validate({"content": _blocks(answer), **structured})
+
+
+def resource_result(answer: Answer, uri: str, media_type: str) -> types.ReadResourceResult:
+    """Return the content of a resource."""
+    return types.ReadResourceResult.model_validate(
+        {"contents": [_contents(answer, uri, media_type)]}
+    )
+
+
+def prompt_result(answer: Answer, description: str) -> types.GetPromptResult:
+    """Return a prompt: the turns that the flow has listed, or the answer as the user's."""
+    turns = answer.value if isinstance(answer.value, list) else []
+    if not turns or not all(isinstance(turn, dict) and "content" in turn for turn in turns):
+        turns = [{"content": block} for block in _blocks(answer)]
+    messages = [
+        {
+            "role": "assistant" if turn.get("role") == "assistant" else "user",
+            "content": _text(content) if isinstance(content := turn["content"], str) else content,
+        }
+        for turn in turns
+    ]
+    return types.GetPromptResult.model_validate({"description": description, "messages": messages})
+
+
+def _blocks(answer: Answer) -> list[dict[str, Any]]:
+    if not isinstance(answer.value, bytes):
+        return answer.blocks or [_text(answer.data.decode())]
+    kind = answer.media_type.partition("/")[0]
+    if kind in ("image", "audio"):
+        data = b64encode(answer.data).decode()
+        return [{"type": kind, "data": data, "mimeType": answer.media_type}]
+    uri = f"answer:///{quote(answer.filename or 'file')}"
+    return [{"type": "resource", "resource": _contents(answer, uri, "")}]
+
+
+def _contents(answer: Answer, uri: str, media_type: str) -> dict[str, Any]:
+    about = {"uri": uri, "mimeType": media_type or answer.media_type.partition(";")[0]}
+    if isinstance(answer.value, bytes):
+        return {**about, "blob": b64encode(answer.data).decode()}
+    return {**about, "text": answer.data.decode()}
+
+
+def _text(text: str) -> dict[str, str]:
+    return {"type": "text", "text": text}

@@ -13,19 +13,19 @@ from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.audit import Audit
 from vgd_kernel.features.agents.offering.calls import Calls
 from vgd_kernel.features.agents.offering.catalogue import Catalogue
+from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, Offering
 from vgd_kernel.features.agents.offering.gate import Gate, RefusalError
-from vgd_kernel.features.agents.offering.offering import BASE, CALLER, CARD, Offering
-from vgd_kernel.features.agents.offers import Terms, address_of_entry
+from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
 from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import AsgiApp, HttpServer
 from vgd_kernel.system.http import TooLargeError, read_all
 
-MOST_REQUEST_BYTES = 4 * 1024 * 1024
+MAX_REQUEST_BYTES = 4 * 1024 * 1024
 """The limit of MCP's SDKs."""
 
-FIRST_LOOK_S = 5.0
+FIRST_LISTING_S = 5.0
 
 _MODULES = {"mcp": "mcp_server", "a2a": "a2a_app", "http": "http_api"}
 """Each has ``serving(offering)``, which yields an ASGI application."""
@@ -40,18 +40,18 @@ _BY_SEGMENT = {"mcp": "mcp", "a2a": "a2a", ".well-known": "a2a"} | dict.fromkeys
 Receive = Callable[[], Awaitable[Mapping[str, Any]]]
 
 
-class FlowOffers:
+class OfferService:
     """Implements `vgd_kernel.features.agents.offers.Offers`."""
 
-    def open(self, ctx: Context, terms: Terms) -> None:
+    def open(self, ctx: Context, terms: OfferSettings) -> None:
         """Serve an offer until its node stops."""
-        Front(ctx, terms)
+        OfferApp(ctx, terms)
 
 
-class Front:
+class OfferApp:
     """The ASGI application of one offer, and the questions that its node answers."""
 
-    def __init__(self, ctx: Context, terms: Terms) -> None:
+    def __init__(self, ctx: Context, terms: OfferSettings) -> None:
         """Listen immediately; requests wait until the protocol libraries are loaded."""
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         path = f"/offers/{address_of_entry({'id': ctx.id, 'name': ctx.name})}"
@@ -80,7 +80,7 @@ class Front:
                 for name in ("jwt", "jsonschema"):
                     await asyncio.to_thread(import_module, name)
                 with contextlib.suppress(TimeoutError):  # another server that is slow to list
-                    await asyncio.wait_for(offering.catalogue.entries(), FIRST_LOOK_S)
+                    await asyncio.wait_for(offering.catalogue.entries(), FIRST_LISTING_S)
                 await offering.calls.resume()
                 for protocol in offering.terms.protocols:
                     name = f"{__package__}.{_MODULES[protocol]}"
@@ -170,9 +170,9 @@ class Front:
 async def _whole_body(headers: Mapping[str, str], receive: Receive) -> Receive:
     """Read the body up to its limit, and return a ``receive`` callable that replays it."""
     try:
-        body = await read_all(receive, MOST_REQUEST_BYTES, headers.get("content-length"))
+        body = await read_all(receive, MAX_REQUEST_BYTES, headers.get("content-length"))
     except TooLargeError:
-        text = f"The request is too large; the limit is {MOST_REQUEST_BYTES // 2**20} MB."
+        text = f"The request is too large; the limit is {MAX_REQUEST_BYTES // 2**20} MB."
         raise RefusalError(413, text) from None
     if body is None:
         raise RefusalError(400, "The caller disconnected before the request was complete.")

@@ -13,7 +13,7 @@ from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.trace_context import TraceContext
 
-MOST_LETTERS = 10_000
+MAX_LETTERS = 10_000
 """Per node: a night of one failure every three seconds. Catch nodes still get the rest."""
 
 _KEY = f"{LASTING}dead letter:"
@@ -35,7 +35,7 @@ def plain_message(msg: Message) -> tuple[Message, list[str]]:
     return plain, [name for name in names if name not in plain]
 
 
-class DeadLetters:
+class DeadLetterQueue:
     """One node's dead-letter queue. A resent letter stays stored until its call finishes."""
 
     def __init__(
@@ -51,7 +51,7 @@ class DeadLetters:
         letters = [letter for key, letter in ctx.state.items() if key.startswith(_KEY)]
         letters.sort(key=lambda letter: letter["time"])
         self._waiting: dict[str, dict[str, Any]] = {letter["id"]: letter for letter in letters}
-        self._unkept: dict[str, Message] = {}  # properties that only this process can hold
+        self._unserializable: dict[str, Message] = {}  # properties that only this process can hold
 
     def __len__(self) -> int:
         return len(self._waiting)
@@ -59,10 +59,10 @@ class DeadLetters:
     async def keep(self, msg: Message, error: CallFailedError) -> None:
         """Keep a message; its id goes into the error's cause."""
         ctx = self._ctx
-        if len(self._waiting) >= MOST_LETTERS:
+        if len(self._waiting) >= MAX_LETTERS:
             text = (
                 "The message was not stored because the dead-letter queue is full "
-                f"({MOST_LETTERS:,} messages). Resend or delete them."
+                f"({MAX_LETTERS:,} messages). Resend or delete them."
             )
             ctx.log(text, level="warn", msg=msg)
             return
@@ -74,7 +74,7 @@ class DeadLetters:
                 f"restart: {names}"
             )
             ctx.log(text, level="warn", msg=msg)
-            self._unkept[id] = {name: msg[name] for name in others}
+            self._unserializable[id] = {name: msg[name] for name in others}
         letter = {"id": id, "time": ctx.time(), "error": str(error), "code": error.code}
         letter |= {"call": summary_of(error), "msg": plain}
         ctx.state[_KEY + id] = letter
@@ -91,7 +91,7 @@ class DeadLetters:
         return [self._shown(letter) for letter in letters]
 
     def _shown(self, letter: dict[str, Any]) -> dict[str, Any]:
-        msg = letter["msg"] | self._unkept.get(letter["id"], {})
+        msg = letter["msg"] | self._unserializable.get(letter["id"], {})
         shown = {name: value for name, value in letter.items() if name != "msg"}
         payload = preview(msg.get("payload"))
         return {**shown, "node": self._ctx.id, "msgid": msg.get("_msgid", ""), "payload": payload}
@@ -117,7 +117,7 @@ class DeadLetters:
         return letters
 
     async def _send(self, letter: dict[str, Any]) -> None:
-        msg = clone_value(letter["msg"]) | self._unkept.get(letter["id"], {})
+        msg = clone_value(letter["msg"]) | self._unserializable.get(letter["id"], {})
         try:
             await self._send_again(msg)
         except Exception as error:  # noqa: BLE001 - the boundary of a node
@@ -131,5 +131,5 @@ class DeadLetters:
     async def _forget(self, ids: Sequence[str]) -> None:
         for id in ids:
             self._ctx.state.pop(_KEY + id, None)
-            self._unkept.pop(id, None)
+            self._unserializable.pop(id, None)
         await self._ctx.persist(*(_KEY + id for id in ids))

@@ -8,12 +8,20 @@ import random
 import secrets
 import time
 from collections.abc import Callable, Mapping, Sequence
+from importlib.metadata import EntryPoint, entry_points
 from pathlib import Path
 from typing import Any, Self
 
-from vgd_kernel.features.agents.calls import Call, CallFailedError, Connection, Reply, Target
+from vgd_kernel.features.agents.addresses import AddressError
+from vgd_kernel.features.agents.calls import (
+    Call,
+    CallFailedError,
+    Connect,
+    Connection,
+    Reply,
+    Target,
+)
 from vgd_kernel.features.agents.routing.credentials import Credentials
-from vgd_kernel.features.agents.routing.protocols import find_protocol, load_protocol
 from vgd_kernel.features.agents.routing.retries import Retries
 from vgd_kernel.model.breaker import Breaker
 from vgd_kernel.model.context import Context
@@ -219,3 +227,46 @@ class Inquiries:
 
     async def _take(self, question: Question, answer: Any) -> None:
         self._pending.settle(question.id, answer)
+
+
+GROUP = "vgd.protocols"
+
+_CALLING = "vgd_kernel.features.agents.calling"
+_OWN = {
+    name: EntryPoint(name, f"{_CALLING}.{name}_connection:{name.capitalize()}Connection", GROUP)
+    for name in ("a2a", "http", "mcp", "mqtt")
+}
+
+
+def find_protocol(name: str) -> EntryPoint:
+    """Return the entry point of a protocol; nothing is imported.
+
+    Raises:
+        AddressError: There is none.
+    """
+    points: Mapping[str, EntryPoint] = _OWN
+    if name not in points:
+        points = {**{point.name.lower(): point for point in entry_points(group=GROUP)}, **_OWN}
+    if name not in points:
+        raise AddressError(
+            f"Unknown protocol {name!r}; expected one of {', '.join(sorted(points))}. Correct the "
+            "address, or install the package that provides it."
+        )
+    return points[name]
+
+
+def load_protocol(point: EntryPoint) -> Connect:
+    """Import a protocol, which can take a second.
+
+    Raises:
+        CallFailedError: Its libraries are missing.
+    """
+    try:
+        connect: Connect = point.load()
+    except ImportError as error:
+        package = '"visualgriddev[agents]"' if point.name in _OWN else "its package"
+        raise CallFailedError(
+            f"Could not load the protocol {point.name} ({error}). Install {package} with pip.",
+            "ENOPROTOOPT",
+        ) from None
+    return connect

@@ -16,7 +16,7 @@ from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.breaker import Policy
 from vgd_kernel.system.retry import backoff_s
 
-LONGEST_PAUSE_S = 60.0
+MAX_DELAY_S = 60.0
 """The maximum retry delay; a call with a longer ``Retry-After`` is not retried."""
 
 
@@ -49,8 +49,8 @@ class Retries:
         is_safe = error.outcome == "unsent" or (
             error.outcome == "unknown" and (is_repeatable or self.policy.repeats_all)
         )
-        is_over = self.failures >= self.policy.attempts or error.retry_after_s > LONGEST_PAUSE_S
+        is_over = self.failures >= self.policy.attempts or error.retry_after_s > MAX_DELAY_S
         if is_over or not is_safe:
             return None
-        longest_s = backoff_s(self.failures - 1, self.policy.backoff_s, LONGEST_PAUSE_S)
+        longest_s = backoff_s(self.failures - 1, self.policy.backoff_s, MAX_DELAY_S)
         return max(error.retry_after_s, longest_s * (1 + chance) / 2)

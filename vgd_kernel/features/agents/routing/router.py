@@ -12,7 +12,11 @@ from weakref import WeakSet
 
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Target
 from vgd_kernel.features.agents.router import Link
-from vgd_kernel.features.agents.routing.dead_letters import DeadLetters, plain_message, summary_of
+from vgd_kernel.features.agents.routing.dead_letters import (
+    DeadLetterQueue,
+    plain_message,
+    summary_of,
+)
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.confinement import SandboxError, how_to_grant
@@ -81,7 +85,7 @@ class NodeCaller:
         self._note = ("", False)
         self._failure = ""
         self._status: tuple[Any, ...] = ()
-        self._letters = None if send_again is None else DeadLetters(ctx, send_again, self._show)
+        self._letters = None if send_again is None else DeadLetterQueue(ctx, send_again, self._show)
         ctx.offer("recent calls", lambda: list(self._recent), reads=True)
         if self._letters is not None:
             ctx.offer("dead letters", self._list, reads=True)

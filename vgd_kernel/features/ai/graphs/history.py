@@ -9,7 +9,7 @@ from vgd_kernel.features.ai.graphs.threads import Threads, config_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.serialise import to_jsonable
 
-MOST_LISTED = 200
+MAX_LISTED = 200
 """The default limit of threads or checkpoints in one response."""
 
 
@@ -23,7 +23,7 @@ class History:
     def has(self, thread: str) -> bool:
         return self._records.get(str(thread)) is not None
 
-    def threads(self, limit: int = MOST_LISTED) -> list[dict[str, Any]]:
+    def threads(self, limit: int = MAX_LISTED) -> list[dict[str, Any]]:
         """Return threads: those that are not done first, then the newest."""
         newest = self._records.all()[::-1]
         newest.sort(key=lambda thread: thread.status == "done")
@@ -38,7 +38,7 @@ class History:
             for thread in newest[:limit]
         ]
 
-    async def checkpoints(self, thread: str, limit: int = MOST_LISTED) -> list[dict[str, Any]]:
+    async def checkpoints(self, thread: str, limit: int = MAX_LISTED) -> list[dict[str, Any]]:
         """Return the newest checkpoints of a thread, oldest first.
 
         Each has its ``checkpoint`` id, ``step`` number, ``time_s``, the nodes that come ``next``,

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, cast
 
 from vgd_kernel.engine.node_context import NodeContext
 from vgd_kernel.features.ai.graph_model import GraphSettings
-from vgd_kernel.features.ai.graphs.packing import Packing
+from vgd_kernel.features.ai.graphs.packing import MessagePacker
 from vgd_kernel.features.ai.graphs.records import Records, Thread
 from vgd_kernel.model.context import Context
 
@@ -24,7 +24,7 @@ class Loader:
 
     def __init__(self, ctx: Context, settings: GraphSettings, records: Records) -> None:
         """Begin to load LangGraph, and the graph."""
-        self.packing = Packing(lambda text: ctx.log(text, level="warn"))
+        self.packing = MessagePacker(lambda text: ctx.log(text, level="warn"))
         self._ctx = ctx
         self._settings = settings
         self._records = records

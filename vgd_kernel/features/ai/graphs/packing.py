@@ -11,11 +11,11 @@ import msgpack
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.services.parcels import Packer, Parcel, Unpacker, join
 
-_MOST_DEPTH = 100
+_MAX_DEPTH = 100
 """The nesting limit when replacing unserializable values."""
 
 
-class Packing:
+class MessagePacker:
     """Serializes and deserializes values; deserializing never runs code."""
 
     def __init__(self, warn: Callable[[str], None]) -> None:
@@ -27,7 +27,7 @@ class Packing:
 
     def pack(self, value: Any) -> bytes:
         """Serialize a value; unserializable parts, such as sockets, become None."""
-        parcel = self._parcel(value) or self._packer.pack({"value": self._keepable(value, ())})
+        parcel = self._parcel(value) or self._packer.pack({"value": self._serializable(value, ())})
         packed: bytes = msgpack.packb([join([parcel]), *parcel[1:]])
         return packed
 
@@ -41,16 +41,16 @@ class Packing:
         except MessageError:
             return None
 
-    def _keepable(self, value: Any, around: tuple[int, ...]) -> Any:
+    def _serializable(self, value: Any, around: tuple[int, ...]) -> Any:
         if self._parcel(value):
             return value
-        if id(value) not in around and len(around) < _MOST_DEPTH:
+        if id(value) not in around and len(around) < _MAX_DEPTH:
             around = (*around, id(value))
             if isinstance(value, dict):
                 keys = filter(self._parcel, value)
-                return {key: self._keepable(value[key], around) for key in keys}
+                return {key: self._serializable(value[key], around) for key in keys}
             if isinstance(value, (list, tuple)):
-                return [self._keepable(item, around) for item in value]
+                return [self._serializable(item, around) for item in value]
         if type(value) not in self._named:
             self._named.add(type(value))
             self._warn(

@@ -14,7 +14,7 @@ from langgraph.types import Durability, Interrupt
 
 from vgd_kernel.engine.graph_steps import GraphSteps, Outcome
 from vgd_kernel.features.ai.graphs.drawn import DrawnGraph, node_name
-from vgd_kernel.features.ai.graphs.packing import Packing
+from vgd_kernel.features.ai.graphs.packing import MessagePacker
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.graphs import GraphShape
@@ -56,7 +56,7 @@ class Program(Protocol):
 class MessageSerializer:
     """Serializes messages as wires do, and LangGraph's objects with its safe types only."""
 
-    def __init__(self, packing: Packing) -> None:
+    def __init__(self, packing: MessagePacker) -> None:
         self._packing = packing
         self._langgraph = JsonPlusSerializer(allowed_msgpack_modules=None)
 

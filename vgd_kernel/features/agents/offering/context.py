@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from vgd_kernel.features.agents.offering.audit import Audit
 from vgd_kernel.features.agents.offering.calls import Calls
 from vgd_kernel.features.agents.offering.catalogue import Catalogue
-from vgd_kernel.features.agents.offers import Terms
+from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.context import Context
 
 CARD = "/.well-known/agent-card.json"
@@ -21,7 +21,7 @@ class Offering:
     """The components of a running offer that each protocol server uses."""
 
     ctx: Context
-    terms: Terms
+    terms: OfferSettings
     catalogue: Catalogue
     calls: Calls
     audit: Audit
