@@ -1,23 +1,21 @@
 """Jobs: notebooks and flows that run on a schedule, after another job, or on a file or message.
 
-The store knows when each job is due next, so the scheduler sleeps until then. A due time leaves the
-store in the transaction that records its run, so a crash neither loses nor doubles a run, and what
-a stopped server left unfinished runs again. Each run has its own process and its own folder, with
-the executed copy, the log and the results. When it ends, dependent jobs start and notifications go
-out.
+The store has each job's next due time, so the scheduler sleeps until then. A due time is advanced
+in the transaction that records its run, so a crash neither loses nor duplicates a run, and runs
+that a stopped server left unfinished are restarted. Each run has its own process and its own
+folder, with the executed copy, the log and the results.
 
 - `model`: jobs and runs, as the REST API, the store and the command line share them.
-- `service`: the entry point of the scheduler. `store`: its tables.
-- Triggers: `timetable` and `due_times` (the clock), `files`, `topics`, `backfill`.
+- `service`: the entry point of the scheduler. `store`: its tables. `validation`: checks jobs.
+- Triggers: `timetable` and `due_times` (schedules), `file_trigger`, `topics`, `backfill`.
 - `decisions`: pure rules for overlapping runs, missed due times and **retries** (``next_try_s``).
-- `approvals` and `job_code`: which revision runs where editors may not schedule.
-  `extension` tells them who saves a file.
-- `line`: the queue of runs. `execution`: starts them, records their end, and queues a retry.
-- `running`: one run, by papermill or the engine, on this machine or on a Dask worker.
+- `approvals`: the revision that runs where editors may not schedule. `extension` reports saves.
+- `run_queue`: queued runs. `execution`: starts them, records their outcome, and queues retries.
+- `launcher`: passes one run to `running`, which uses papermill or the engine, here or on a worker.
 - `kernel_launcher`: confines the kernel of a notebook that a sandboxed flow runs.
-- Notifications: `telling` decides who gets one, `notifier` and `courier` deliver it.
-- `histories`: the folders in which runs keep what each node did, and their retention.
-- `run_report`: the report of a run. `job_secrets`: keeps secrets out of stored jobs.
+- Notifications: `notifier` chooses and writes them, `delivery` sends them.
+- `histories`: the folders in which runs store what each node did, and their retention.
+- `run_report` and `run_page`: the report of a run.
 - `scheduler_adapter`: runs the jobs of jupyter-scheduler's form.
 - `exporting`: a workflow as code for Apache Airflow or Argo Workflows.
 - `nodes`: *notebook*, *job*, *send email* and *notify*. The last two share `mail` and

@@ -18,7 +18,7 @@ from vgd_kernel.model.secrecy import SHOWN, conceal
 TIMEOUT_S = 120.0
 
 MAX_CHARACTERS = 20_000
-"""Of one notification. A service with a lower limit gets several messages."""
+"""Limit for one notification. A service with a lower limit gets several messages."""
 
 PREFIX = "notify:"
 """Marks the webhook URL of a service where a plain URL means a POST of the platform's own JSON."""

@@ -1,11 +1,11 @@
-"""Keeps people who may only edit files from changing what a job runs.
+"""Job approvals, which stop users who may only edit files from changing what a job runs.
 
-Where some people may edit but not schedule, each job has an approved revision: a copy of its
-notebook or flow, and the digests of the other code that it uses. A run takes the copy when the file
-differs, and is refused when other code does. A save by somebody who may schedule is an approval,
-unless it would approve the earlier change of somebody else.
+Where some users may edit but not schedule, each job has an approved revision: a copy of its
+notebook or flow, and the digests of the other code that it uses. A run uses the copy when the file
+differs, and is refused when other code does. A save by a user who may schedule is an approval,
+unless it would approve another user's earlier change.
 
-In a person's own folder a job follows its file, until a guest saves that file.
+In a user's own folder a job follows its file, until a guest saves that file.
 """
 
 from __future__ import annotations
@@ -55,13 +55,10 @@ class Approvals:
     def __init__(
         self, store: Store, root: Path, *, has_editors: bool, secrets: SecretStore | None = None
     ) -> None:
-        """Prepare.
+        """Set up approvals for the server's resolved ``root`` folder.
 
-        Args:
-            store: Where jobs and approvals are kept.
-            root: The server's folder, resolved.
-            has_editors: Whether the folder is shared with people who may not schedule.
-            secrets: Gets the literal secrets of approved flows.
+        ``has_editors`` means that the folder is shared with users who may not schedule. ``secrets``
+        stores the literal secrets of approved flows.
         """
         self._secrets = secrets
         self._table, self._jobs, self._root = store[ApprovalTable], store[JobTable], root
@@ -72,7 +69,7 @@ class Approvals:
         self._compared: dict[str, tuple[list[Path], object, list[str]]] = {}
 
     def adopt(self) -> None:
-        """Take the files of jobs without an approval as they are, as after an upgrade."""
+        """Approve the current files of jobs that have no approval, as after an upgrade."""
         if self._has_editors:
             approved = set(self._table.jobs())
             for row in self._jobs.all():
@@ -152,7 +149,7 @@ class Approvals:
 
     @contextlib.asynccontextmanager
     async def running(self, job: Job) -> AsyncIterator[None]:
-        """Surround a run. Code files that it writes itself are approved, unless editors saved."""
+        """Wrap a run. Code files that the run writes are approved, unless an editor saved."""
         self._running.append(job.id)
         try:
             async with self._saving:
@@ -174,7 +171,7 @@ class Approvals:
 
     @contextlib.asynccontextmanager
     async def saving(self, path: str, by: str, *, may_schedule: bool) -> AsyncIterator[None]:
-        """Surround the saving of a file below the server's root.
+        """Wrap the saving of a file below the server's root.
 
         Raises:
             ApprovalConflictError: The person may not schedule, and a run uses the file now.
@@ -247,7 +244,7 @@ class Approvals:
         return Approval(text, self._uses(job, text), by, time.time())
 
     def _text(self, job: Job) -> str:
-        """Return the content of a job's target; a flow that was written by hand has secrets."""
+        """Return the content of a job's target, without any literal secrets."""
         text = text_of(target := self._root / job.target)
         if self._secrets is None:
             return text

@@ -101,12 +101,11 @@ def status(runs: Sequence[JobRun]) -> dict[str, Any]:
 
 
 class Backfills:
-    """Starts, lists and cancels backfills. All calls on the loop of the schedule."""
+    """Starts, lists and cancels backfills. Use it only on the scheduler's event loop."""
 
     def __init__(
         self, store: Store, execution: Execution, checks: Checks, clock: Callable[[], float]
     ) -> None:
-        """Use the parts of a schedule."""
         self._store = store
         self._execution = execution
         self._checks = checks

@@ -1,4 +1,4 @@
-"""The runs of all jobs by time: those that were and those that the clock will start."""
+"""Past and upcoming runs of all jobs, for the calendar view."""
 
 from __future__ import annotations
 
@@ -13,45 +13,33 @@ from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.services.store import Store
 
 MOST_RUNS = 5000
-"""Past runs in one answer, the newest ones; `Calendar.days` counts all."""
+"""Limit on past runs in one response; `Calendar.days` counts all of them."""
 
 
 class Calendar:
-    """Looks runs up by time; changes nothing."""
+    """Looks up past and upcoming runs by time; ``now`` adds its progress to a run."""
 
     def __init__(
         self, store: Store, now: Callable[[JobRun], JobRun], clock: Callable[[], float]
     ) -> None:
-        """Prepare.
-
-        Args:
-            store: Where jobs and runs are kept.
-            now: Adds to a run how far it has come.
-            clock: Wall-clock seconds.
-        """
         self._store = store
         self._now = now
         self._clock = clock
 
     async def runs(self, begin: float, end: float) -> list[JobRun]:
-        """Return the runs that were due in a span of time, newest first, at most `MOST_RUNS`."""
+        """Return the runs that were due in a time range, newest first, at most `MAX_RUNS`."""
         runs = await asyncio.to_thread(self._store[RunTable].between, begin, end, most=MOST_RUNS)
         return [self._now(run) for run in runs]
 
     async def coming(self, begin: float, end: float) -> list[tuple[str, float]]:
-        """Return the runs that the clock will start in a span of time; see `preview.coming`."""
+        """Return the scheduled runs in a time range as pairs of job id and due time."""
         jobs = await asyncio.to_thread(self._jobs)
         return await asyncio.to_thread(coming, jobs, max(begin, self._clock()), end)
 
     async def days(self, bounds: Sequence[float]) -> list[dict[str, int]]:
-        """Return how many runs there were and will be between each two moments.
+        """Count the runs between consecutive ``bounds`` (ascending epoch seconds).
 
-        Args:
-            bounds: Rising moments, seconds since the epoch; say those at which days begin.
-
-        Returns:
-            For each span the number of runs by their state, and as ``coming`` of those that the
-            clock will start.
+        Each range has a count per state, and the number of scheduled runs as ``coming``.
         """
         return await asyncio.to_thread(self._count, bounds, self._clock())
 

@@ -1,4 +1,4 @@
-"""Runs the target of a job once, within its time, in a folder of its own."""
+"""Launches one attempt of a job's run, with its timeout, approved revision and folder."""
 
 from __future__ import annotations
 
@@ -28,27 +28,20 @@ from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 
 MOST_LOG_BYTES = 1024 * 1024
-"""Longest part of a log in one answer."""
+"""Limit on the part of a log in one response."""
 
 logger = logging.getLogger(__name__)
 
 
 class Calls:
-    """Runs targets; knows how far each has come.
+    """Passes runs to the `JobRunner`, and tracks their progress, logs and files.
 
     Attributes:
-        variables: Returns further variables for the run of a flow, given its job's id; blocks.
-        progress: Id of a run that goes on to how far it has come, as far as it told.
+        variables: Returns extra variables for the run of a flow, given its job's id; blocks.
+        progress: The last reported progress of each active run, by run id.
     """
 
     def __init__(self, runner: JobRunner, checks: Checks, approvals: Approvals) -> None:
-        """Prepare.
-
-        Args:
-            runner: Runs notebooks and flows.
-            checks: Knows where targets lie.
-            approvals: Knows what they may run.
-        """
         self._runner = runner
         self._checks = checks
         self.variables: Callable[[str], Mapping[str, str]] = lambda id: {}
@@ -56,12 +49,12 @@ class Calls:
         self.progress: dict[str, Progress] = {}
 
     def expect(self, jobs: Iterable[Job]) -> None:
-        """Get ready for runs of these jobs, which will begin within seconds."""
+        """Prestart processes for runs of these jobs, which will begin within seconds."""
         here = (job for job in jobs if not (job.placement and job.placement.names_a_worker))
         self._runner.expect([self._checks.root / job.target for job in here])
 
     async def close(self) -> None:
-        """End what is ready for runs that have not begun."""
+        """Stop the prestarted processes."""
         await self._runner.close()
 
     def new_folder(self, job: Job) -> str:
@@ -69,7 +62,7 @@ class Calls:
         return new_folder(self._checks.root / job.target).relative_to(self._checks.root).as_posix()
 
     def values(self, job: Job, given: Mapping[str, Any]) -> dict[str, Any]:
-        """Return values in the types of the parameters that a run will have; see `Checks`."""
+        """Convert values to the types of the parameters that a run will have."""
         with contextlib.ExitStack() as stack:
             source = None
             with contextlib.suppress(TargetError):  # the run reports it
@@ -110,18 +103,13 @@ class Calls:
         )
 
     async def call(self, job: Job, run: JobRun, resumes: str) -> dict[str, Any]:
-        """Run the target of a job; cancelled, it ends with all that it started.
+        """Run a job's target, and return the run's ``output``, ``files`` and ``results``.
 
-        Args:
-            job: The job.
-            run: Its run; names the folder.
-            resumes: Id of the run whose work a flow goes on with; empty: of none.
-
-        Returns:
-            What the run gets: ``output``, ``files`` and ``results``.
+        Cancellation stops all of its processes. ``resumes`` is the id of the run that a flow
+        resumes, or empty.
 
         Raises:
-            VgdError: It cannot run, failed, or took too long.
+            VgdError: It cannot run, failed, or timed out.
         """
         async with self._approvals.running(job):
             with contextlib.ExitStack() as stack:
@@ -174,14 +162,14 @@ class Calls:
         }
 
     def left(self, job: Job, run: JobRun) -> dict[str, Any]:
-        """Return what a run left that did not succeed; see `call`."""
+        """Return the ``output``, ``files`` and ``results`` of an unsuccessful run."""
         if not run.folder:  # it has not begun
             return {}
         folder = self._checks.root / run.folder
         copy = folder / Path(job.target).name
         results = read_results(folder)
         if copy.is_file():
-            with contextlib.suppress(TargetError):  # it ended while it was written
+            with contextlib.suppress(TargetError):  # the run stopped while saving it
                 results = notebook_results(read_notebook(copy))
         return {
             "output": self._text(copy) if copy.is_file() else "",
@@ -190,12 +178,7 @@ class Calls:
         }
 
     def log(self, run: JobRun, after: int) -> tuple[str, int]:
-        """Return a part of what a run printed, and at which byte it ends.
-
-        Args:
-            run: The run.
-            after: Where the part begins, in bytes.
-        """
+        """Return a run's log from the byte offset ``after``, and the next offset."""
         try:
             with (self._checks.root / run.folder / LOG).open("rb") as file:
                 file.seek(after)
@@ -206,7 +189,7 @@ class Calls:
         return whole.decode(errors="replace"), after + len(whole)
 
     def remove(self, dropped: Iterable[JobRun]) -> None:
-        """Remove what runs left on disk that are not kept any more."""
+        """Delete the files of expired runs."""
         remove_copies(self._checks.root, dropped)
 
     @property
@@ -226,13 +209,13 @@ def _log_approved(folder: Path, job: Job) -> None:
 
 
 def _watch_writes(folder: Path) -> None:
-    """Have a run note what it writes."""
+    """Make a run record the files that it writes."""
     folder.mkdir(parents=True, exist_ok=True)
     (folder / WRITTEN).touch()
 
 
 def reason_of(job: Job, error: BaseException) -> str:
-    """Return why a run failed, for people."""
+    """Return the error message for a failed run."""
     if isinstance(error, VgdError):
         return str(error)
     if isinstance(error, OSError) and error.errno == errno.ENOSPC:
@@ -244,18 +227,10 @@ def reason_of(job: Job, error: BaseException) -> str:
     return f"{type(error).__name__}: {error}"
 
 
-# Removes what runs left on disk when they are not kept any more.
-
-
 def remove_copies(root: Path, dropped: Iterable[JobRun]) -> None:
-    """Remove the folders of runs, and nothing that lies anywhere else.
-
-    Args:
-        root: The server's folder, resolved.
-        dropped: Runs that are not known any more.
-    """
+    """Delete the folders of expired runs, but nothing outside the resolved ``root``."""
     for run in dropped:
-        # before runs had folders of their own, the executed copy stood there alone
+        # earlier releases had no run folders, only the executed copy
         path = root / (run.folder or run.output)
         if path == root or path.parent.name != RUNS or path.is_symlink():
             continue

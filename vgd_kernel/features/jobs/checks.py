@@ -1,4 +1,4 @@
-"""What is wrong with a job, told before it is kept."""
+"""Validates a job before it is stored, and moves its secrets to the secret store."""
 
 from __future__ import annotations
 
@@ -59,11 +59,11 @@ _EXPECTED = {
         "log, https://…, an Apprise URL such as slack://…, mailto:ADDRESS or flow:DEPLOYMENT/NODE"
     ),
 }
-"""What was expected, where the library's words help nobody."""
+"""Replacements for pydantic's unhelpful error messages, by error type."""
 
 
 def read_job(data: Mapping[str, Any]) -> Job:
-    """Return a job made of JSON.
+    """Parse a job from JSON.
 
     Raises:
         FieldError: A field is unknown, missing or of the wrong kind; names them all.
@@ -89,7 +89,7 @@ def _problem(item: dict[str, Any]) -> tuple[str, str]:
 
 
 def in_its_zone(fields: Mapping[str, Any], before: Job) -> Mapping[str, Any]:
-    """Return changed fields with a new cron text in the zone of the old one, if it names none."""
+    """Give a changed cron trigger the previous time zone, unless it names one."""
     trigger = fields.get("trigger")
     if isinstance(before.trigger, CronTrigger) and isinstance(trigger, Mapping):
         zone = {"timezone": before.trigger.timezone} if trigger.get("kind") == "cron" else {}
@@ -98,10 +98,9 @@ def in_its_zone(fields: Mapping[str, Any], before: Job) -> Mapping[str, Any]:
 
 
 class Checks:
-    """Checks jobs against the folder that their targets lie in."""
+    """Validates jobs against the server's root folder, outside of which nothing runs."""
 
     def __init__(self, root: Path, secrets: SecretStore | None = None) -> None:
-        """Take the folder, outside of which nothing is run, and the store for secrets of jobs."""
         self._secrets = secrets
         self.root = root.resolve()
 
@@ -174,7 +173,7 @@ class Checks:
             raise FieldError(("kernel" if job.kernel else "target", str(error))) from None
 
     def _check_parameter(self, job: Job, name: str) -> None:
-        try:  # of any type: what happened is not known yet
+        try:  # any type is accepted, because the event's value is not known yet
             typed_values(self.path(job.target), {name: None})
         except ParameterError as error:
             known = self.form(job.target)["parameters"] or ()
@@ -240,7 +239,7 @@ class Checks:
     def values(
         self, job: Job, given: Mapping[str, Any], source: Path | None = None
     ) -> dict[str, Any]:
-        """Return values for the parameters of a job's target or of a copy, in their types.
+        """Convert values to the parameter types of a job's target, or of ``source``.
 
         Raises:
             FieldError: The target cannot be used, or a value.
@@ -308,7 +307,7 @@ class Checks:
         return {"target": target, "kind": kind, "parameters": parameters}
 
     def problem(self, target: str) -> str:
-        """Return why a job cannot run its target, without reading it; empty when it is there."""
+        """Return why a job's target cannot run, without reading it; empty if it exists."""
         if not os.path.isfile(os.path.join(self.root, target)):  # noqa: PTH113, PTH118 - polled often
             return f"The file {target} is missing. Restore it, or choose another file for the job."
         try:
@@ -319,7 +318,7 @@ class Checks:
         return ""
 
     def path(self, target: str) -> Path:
-        """Return where a target lies.
+        """Return the absolute path of a target.
 
         Raises:
             TargetError: Outside of the folder.
@@ -334,7 +333,7 @@ class Checks:
 
 
 def _takes_payload(entry: Mapping[str, Any]) -> bool:
-    """Tell whether a job may start a node with its ``payload``."""
+    """Return whether a job may start a node with its ``payload``."""
     if entry["type"] == "inject":
         return not entry.get("once")
     node_class = installed().get(entry["type"])
@@ -358,7 +357,7 @@ def _check_apprise_url(to: str, field: str) -> None:
 
 
 def _check_attachments(notify: Notify, field: str) -> None:
-    """Refuse attachments that nobody would get."""
+    """Refuse attachments that would never be sent."""
     if notify.attach and not notify.to.startswith("mailto:"):
         text = "Only an email can have attachments. Send to mailto:ADDRESS, or attach nothing."
         raise FieldError((field, text))
@@ -368,11 +367,7 @@ def _check_attachments(notify: Notify, field: str) -> None:
 
 
 def _check_pattern(pattern: str) -> None:
-    """Refuse a pattern that cannot name files below the server's folder.
-
-    Raises:
-        FieldError: It cannot.
-    """
+    """Raise `FieldError` for a pattern that cannot match files below the server's root."""
     path = Path(pattern)
     try:
         if path.anchor or ".." in path.parts:
@@ -384,9 +379,6 @@ def _check_pattern(pattern: str) -> None:
             "the server's root folder, such as 'data/*.csv'."
         )
         raise FieldError(("trigger.path", text)) from None
-
-
-# Options that have no effect with the rest of a job. Pure.
 
 
 def refuse_no_effect(job: Job, stored: Job | None = None) -> None:

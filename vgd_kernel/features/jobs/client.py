@@ -1,4 +1,4 @@
-"""The calls of a `Client` about jobs, their runs and their reports."""
+"""Client methods for jobs, their runs and their reports."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
 
 
 ASK_AGAIN, ASK_AGAIN_S = 10, 0.5
-"""How often, and after how long, a run is asked for again while another server takes over."""
+"""Number and interval of retries for a run's status during a server failover."""
 
 
 MAILING_S = 600.0
-"""Further time for an email, which may wait for others at a hub's relay."""
+"""Extra timeout for an email, which may be queued at a hub's relay."""
 
 PRINTING_S = 120.0
-"""Further time for a report, which may have to be printed first."""
+"""Extra timeout for a report, which may have to be printed first."""
 
 
 class JobCalls(BaseClient):
@@ -191,7 +191,7 @@ class JobCalls(BaseClient):
                 return found
 
     def _ask_for_run(self, path: str, wait_s: float) -> Json:
-        """Ask for a run; again when a server cannot hand that on, as while the lead moves."""
+        """Request a run, retrying on status 503, which occurs while the leader changes."""
         for _ in range(ASK_AGAIN):
             try:
                 return self._call("GET", path, params={"wait_s": wait_s}, wait_s=wait_s)
@@ -220,13 +220,12 @@ class JobCalls(BaseClient):
 def job_target(
     client: Client, target: Path | str, space: str, files: Iterable[Path | str] = ()
 ) -> str:
-    """Return what a job names as its target, and send the secrets that were moved out of it.
+    """Return the ``target`` field for a new job, and send the secrets that were moved out of it.
 
     Args:
-        client: Of where the job is added.
-        target: A file of this machine, which is copied if the space is a group's; in a space,
-            also the path of a file that is there.
-        space: Name of the space that it talks to; empty for the user's own.
+        client: The server that gets the job.
+        target: A local file, which is copied if the space is a group's, or a path in the space.
+        space: The client's space; empty for the user's own.
         files: See `Client.bring`.
 
     Raises:

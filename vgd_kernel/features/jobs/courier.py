@@ -1,4 +1,4 @@
-"""Delivers a letter: to the log, a webhook, a chat's hook, a mailbox, or a deployed flow."""
+"""Delivers a notification to the log, a webhook, a chat service, email or a deployed flow."""
 
 from __future__ import annotations
 
@@ -17,31 +17,31 @@ from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import PeerError, VgdError
 
 WAITS_S = (0.0, 10.0, 60.0, 600.0, 3600.0)
-"""Seconds before each try; then the log alone is told."""
+"""Delay before each attempt. After the last one, the failure is only logged."""
 
 TIMEOUT_S = 20.0
-"""Longest silence of a web server."""
+"""Timeout for webhooks."""
 
 SendToFlow = Callable[[str, str, dict[str, Any]], Awaitable[object]]
-"""Hands a message to a node of a deployment: its name, the node's id or name, the message."""
+"""Sends a message to a node, given the deployment's name and the node's id or name."""
 
 logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
 class Letter:
-    """What somebody is to be told.
+    """A notification that is ready to send.
 
     Attributes:
-        to: ``log``, ``mailto:ADDRESS``, ``flow:DEPLOYMENT/NODE``, a web address that gets ``body``,
-            an Apprise URL, or ``slack:`` and the address of a hook that gets ``text``.
+        to: ``log``, ``mailto:ADDRESS``, ``flow:DEPLOYMENT/NODE``, a URL that gets ``body``, an
+            Apprise URL, or ``slack:`` and a webhook URL that gets ``text``.
         subject: One line.
-        text: The whole, for people.
-        topic: Of the message to a flow.
-        body: JSON object for web servers and flows.
-        level: In the log.
-        shown_to: How errors name a web address that is a secret.
-        attachments: Only mails carry them.
+        text: The full text.
+        topic: The topic of the message to a flow.
+        body: JSON object for webhooks and flows.
+        level: The log level.
+        shown_to: The name that errors use for a secret URL.
+        attachments: Files, for email only.
     """
 
     to: str
@@ -55,16 +55,15 @@ class Letter:
 
 
 class Courier:
-    """Delivers letters, and tries again when that fails.
+    """Delivers notifications, with retries.
 
     Attributes:
-        resolve: Puts the stored secrets into a web address that refers to them.
+        resolve: Replaces references to stored secrets in a URL.
     """
 
     def __init__(
         self, settings: ScheduleSettings, send: SendToFlow, *, waits_s: Sequence[float] = WAITS_S
     ) -> None:
-        """Take the settings that name the mail server, and what hands a message to a flow."""
         self._settings = settings
         self._send = send
         self._waits_s = waits_s
@@ -73,13 +72,10 @@ class Courier:
     async def deliver(
         self, letter: Letter, failed: Callable[[str], Awaitable[None] | None] | None = None
     ) -> bool:
-        """Deliver a letter, and return whether every recipient has it.
+        """Deliver a notification, and return whether every recipient got it.
 
-        An email is retried only for the recipients that were refused temporarily.
-
-        Args:
-            letter: The letter.
-            failed: Gets all that is still wrong, after each attempt that leaves somebody out.
+        An email is retried only for the recipients that were refused temporarily. After each
+        incomplete attempt, ``failed`` gets the remaining problems.
         """
         to, final, reason = letter.shown_to or letter.to, [], ""
         for wait_s in self._waits_s:
@@ -132,11 +128,7 @@ class Courier:
 
 
 async def _post(url: str, body: dict[str, Any], shown_url: str) -> None:
-    """Send a JSON object to a web address.
-
-    Raises:
-        PeerError: It does not answer, or refuses.
-    """
+    """Post JSON to a URL; raise `PeerError` if it does not respond or refuses."""
     import httpx
 
     try:

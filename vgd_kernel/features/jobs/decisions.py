@@ -1,4 +1,4 @@
-"""What becomes of due times and of failures. Pure: the clock and new ids are given."""
+"""Scheduling rules for missed due times, overlapping runs and retries. Pure."""
 
 from __future__ import annotations
 
@@ -22,21 +22,21 @@ from vgd_kernel.features.jobs.timetable import due_text, next_due
 from vgd_kernel.system.retry import backoff_s
 
 CORRECTION_S = 3 * 3600.0
-"""A clock that is set back by more was wrong before, and what it says now counts; as in Debian's
-cron. After smaller steps the times that come again are not due again."""
+"""A clock that is set back by more than this is treated as corrected, as in Debian's cron. After a
+smaller step, repeated times are not due again."""
 
 FIRST_SPAN_S = 60.0
-"""Where the search for the latest due times begins; it doubles."""
+"""Initial window of the search for the latest due times; it doubles."""
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Bounds of what is decided.
+    """Limits on catching up and queuing.
 
     Attributes:
-        late_s: A due time longer ago was missed; the job's ``catch_up`` says what becomes of it.
-        caught_up: Most due times that ``catch_up = all`` makes up for; the newest ones.
-        waiting: Most runs of one job that wait.
+        late_s: An older due time counts as missed, and the job's ``catch_up`` applies.
+        caught_up: Maximum due times that ``catch_up = all`` runs; the newest ones.
+        waiting: Maximum queued runs per job.
     """
 
     late_s: float = 60.0
@@ -47,15 +47,7 @@ class Limits:
 def turn(
     found: DueJob, now: float, *, busy: int, limits: Limits, new_id: Callable[[], str]
 ) -> Turn:
-    """Return what becomes of the due times of a job until now.
-
-    Args:
-        found: The job; its due time has come.
-        now: Seconds since the epoch.
-        busy: Runs of it that go on or wait.
-        limits: See `Limits`.
-        new_id: Gives ids for new runs.
-    """
+    """Return the runs and next due time of a due job with ``busy`` active or queued runs."""
     job = found.job
     assert found.due is not None, "only what has a due time has a turn"
     assert found.due <= now, "only what is due has a turn"
@@ -102,17 +94,17 @@ def new_run(
     value: Any = None,
     after: JobRun | None = None,
 ) -> JobRun:
-    """Return a run that waits, or one that is left out because too many go on already.
+    """Return a queued run, or a skipped one if the job has too many already.
 
     Args:
         job: Its job.
         scheduled: When it was due, seconds since the epoch.
         id: Its id.
-        busy: Runs of the job that go on or wait.
+        busy: The number of the job's active and queued runs.
         limits: See `Limits`.
         cause: Why it runs.
-        value: What happened, for the parameter that the trigger names.
-        after: The run that it follows; it is for the same due time and in the same backfill.
+        value: The event's value, for the parameter that the trigger names.
+        after: The upstream run, whose due time and backfill it shares.
     """
     due = {"due_time": due_text(job, scheduled)}
     if after is not None:
@@ -143,7 +135,7 @@ def _refusal(job: Job, busy: int, limits: Limits) -> str:
 
 
 def follows(job: Job, state: RunState) -> bool:
-    """Tell whether a job that waits for another one is started by how a run of that one ended."""
+    """Return whether an upstream run that ended in this state triggers a job."""
     if job.paused or not isinstance(job.trigger, JobTrigger):
         return False
     wanted = {"success": {"succeeded"}, "failure": {"failed"}}
@@ -151,16 +143,10 @@ def follows(job: Job, state: RunState) -> bool:
 
 
 def latest_due(job: Job, since: float, now: float, *, most: int) -> list[float]:
-    """Return the latest due times of a job in a span of time, oldest first.
+    """Return up to ``most`` of the latest due times from ``since`` (a due time) to now.
 
-    The search goes back from the end in growing steps, so a month of a job that is due every
-    second costs no more than a minute of it.
-
-    Args:
-        job: The job.
-        since: Its earliest due time of interest, which is one.
-        now: End of the span.
-        most: So many at most.
+    They are sorted oldest first. The search goes back from the end in growing steps, so a month of
+    a job that is due every second costs no more than a minute of it.
     """
     span = FIRST_SPAN_S
     while True:
@@ -176,7 +162,7 @@ def latest_due(job: Job, since: float, now: float, *, most: int) -> list[float]:
 
 
 def next_try_s(job: Job, run: JobRun) -> float | None:
-    """Return the seconds until the next try of a run that failed, None when none is left."""
+    """Return the delay before retrying a failed run, or None if no retry is left."""
     if run.attempt > job.retries.times:
         return None
     retries = job.retries
@@ -184,12 +170,7 @@ def next_try_s(job: Job, run: JobRun) -> float | None:
 
 
 def due_by(found: DueJob, now: float) -> float | None:
-    """Return the next due time of a job by a clock that may have been set back.
-
-    Args:
-        found: The job with its due time by the clock of before.
-        now: What the clock says now.
-    """
+    """Return a job's next due time after the clock may have been set back to ``now``."""
     job, due, had = found.job, found.due, found.had
     if job.paused or (due is not None and due <= now) or isinstance(job.trigger, OnceTrigger):
         return due
@@ -199,7 +180,7 @@ def due_by(found: DueJob, now: float) -> float | None:
 
 
 def _follows_time(job: Job) -> bool:
-    """Tell whether a job is due again and again rather than at fixed times of day."""
+    """Return whether a job repeats at intervals rather than at fixed times of day."""
     if isinstance(job.trigger, IntervalTrigger):
         return True
     if not isinstance(job.trigger, CronTrigger):

@@ -1,4 +1,4 @@
-"""Looks at the clock: begins what is due, and sleeps until the next due time."""
+"""The scheduler's timer: queues the runs that are due, and sleeps until the next due time."""
 
 from __future__ import annotations
 
@@ -17,34 +17,26 @@ from vgd_kernel.system.sqlite import UnwritableError
 from vgd_kernel.system.tasks import cancel_and_wait
 
 LONGEST_WAIT_S = 60.0
-"""The clock is looked at this often at least, so that a changed system time is noticed."""
+"""Maximum sleep, so that a changed system time is noticed."""
 
 LOOK_AGAIN_S = 1.0
-"""Wait after a time at which the store could not be written."""
+"""Delay after a failed write to the store."""
 
 READY_S = 10.0
-"""The process of a run is started so long before its due time: on a busy machine it needs some."""
+"""A run's process starts this long before its due time, which a busy machine needs."""
 
 MOST_TURNS = 500
-"""Due jobs that one transaction takes; more of them are several."""
+"""Maximum due jobs per transaction."""
 
 logger = logging.getLogger(__name__)
 
 
 class DueTimes:
-    """The due times of all jobs, against the clock."""
+    """Queues runs as their due times arrive; `Execution.changed` wakes it early."""
 
     def __init__(
         self, jobs: JobTable, execution: Execution, limits: Limits, clock: Callable[[], float]
     ) -> None:
-        """Prepare.
-
-        Args:
-            jobs: Know when they are due.
-            execution: Takes the runs; its ``changed`` wakes this up.
-            limits: Bounds of what is decided.
-            clock: Wall-clock seconds.
-        """
         self._jobs = jobs
         self._execution = execution
         self._line = execution.line
@@ -53,16 +45,15 @@ class DueTimes:
         self._timer: asyncio.Task[None] | None = None
 
     async def start(self) -> None:
-        """Begin to look at the clock; it may have been set back while no server ran."""
+        """Start the timer. The clock may have been set back while no server ran."""
         await self._align(self._clock())
         self._timer = asyncio.get_running_loop().create_task(self._watch_clock())
 
     async def close(self) -> None:
-        """Look no more."""
         await cancel_and_wait(self._timer)
 
     async def _watch_clock(self) -> None:
-        """Begin what is due; sleep until the next due time or a change of the jobs."""
+        """Queue due runs, then sleep until the next due time or a change of the jobs."""
         looked, told = self._clock(), False
         while True:
             self._execution.changed.clear()
@@ -90,7 +81,7 @@ class DueTimes:
                     await self._execution.changed.wait()
 
     async def _take_due(self, now: float) -> float:
-        """Write down the runs that are due and let them wait; return when to look again."""
+        """Store and queue the runs that are due; return when to check again."""
         found = await asyncio.to_thread(self._jobs.due, now, most=MOST_TURNS)
         if found:
             turns = [self._turn(each, now) for each in found]
@@ -100,7 +91,7 @@ class DueTimes:
         return await self._expect(now)
 
     async def _expect(self, now: float) -> float:
-        """Have processes ready for what is due soon; return when to look again."""
+        """Prestart processes for runs that are due soon; return when to check again."""
         soon = await asyncio.to_thread(
             self._jobs.due_between, 0, now + READY_S, most=self._line.at_once
         )
@@ -117,12 +108,12 @@ class DueTimes:
             return turn(
                 found, now, busy=busy, limits=self._limits, new_id=partial(secrets.token_hex, 8)
             )
-        except CronError as error:  # it could be read once: the zones of this machine changed
+        except CronError as error:  # it was valid, so this machine's time zones have changed
             logger.warning("Job %s is never due: %s", found.job.name, error)
             return Turn(found, (), None, found.had)
 
     async def _align(self, now: float) -> None:
-        """Set due times anew after the clock was set back, also while no server ran."""
+        """Recompute due times after the clock was set back."""
         turns = []
         for found in await asyncio.to_thread(self._jobs.all):
             try:

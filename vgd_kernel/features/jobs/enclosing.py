@@ -1,4 +1,4 @@
-"""The report of a run as attachments of a mail."""
+"""Turns the report of a run into email attachments."""
 
 from __future__ import annotations
 
@@ -17,15 +17,10 @@ from vgd_kernel.system.live_files import open_content
 def enclose(
     report: RunReport, name: str, kinds: Collection[Enclosure]
 ) -> tuple[list[Attachment], list[str]]:
-    """Return the attachments, and a sentence for each that is left out; it blocks.
+    """Return the attachments, and a sentence for each one that is omitted. Blocks.
 
-    The mail is worth sending without them, so nothing is raised. Where no PDF can be made, the page
-    takes its place.
-
-    Args:
-        report: Of the run.
-        name: Of the job; the page and the PDF are called so.
-        kinds: What is asked for.
+    The email is worth sending without them, so nothing is raised. If no PDF can be made, the HTML
+    page replaces it. Both are named after the job's ``name``.
     """
     attachments: list[Attachment] = []
     remarks: list[str] = []
@@ -62,7 +57,7 @@ def enclose(
 
 
 def file_stem(name: str) -> str:
-    """Return a job's name as the beginning of a file's.
+    """Return a job's name as a safe file name.
 
     >>> file_stem('Woche 3: "Süd"/Nord')
     'Woche 3 Süd Nord'
@@ -71,6 +66,6 @@ def file_stem(name: str) -> str:
 
 
 def _beginning(path: Path) -> bytes:
-    """Return a file; of one that is too large only enough to see that."""
+    """Read a file, up to one byte more than the size limit."""
     with open_content(path) as file:
         return file.read(MOST_BYTES + 1)

@@ -1,4 +1,4 @@
-"""Errors of the schedule, in the one tree."""
+"""Errors for unknown jobs and invalid job fields."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from vgd_kernel.model.errors import FlowError
 
 
 class UnknownJobError(FlowError):
-    """A job or a run that is not there."""
+    """A job or a run does not exist."""
 
     http_status = 404
 
@@ -21,7 +21,6 @@ class FieldError(FlowError):
     """
 
     def __init__(self, *problems: tuple[str, str]) -> None:
-        """Keep the problems; the text is theirs."""
         super().__init__("; ".join(text for _, text in problems))
         self.problems: Sequence[tuple[str, str]] = problems
 

@@ -1,4 +1,4 @@
-"""Carries runs out: each leaves the line, goes on, ends or waits for its next try."""
+"""Executes queued runs: starts them, records their outcome, and queues retries."""
 
 from __future__ import annotations
 
@@ -30,30 +30,36 @@ STOPPED = "The server stopped during the run."
 MOVED = "The folder of this run was moved or renamed while it ran. Run the job again."
 
 MOST_RESTARTS = 3
-"""So many further tries a run gets when servers stop in the middle of it: it may be why they do."""
+"""Extra attempts for a run that a stopping server interrupts; the run may be the cause."""
 
 WRITE_AGAIN_S = 5.0
-"""Wait before the end of a run is written again, when the disk did not take it."""
+"""Delay before retrying a failed write to the store."""
 
 logger = logging.getLogger(__name__)
 
 
 class ClosingError(Exception):
-    """The server stops, and something is not written down yet."""
+    """The server is stopping before a write to the store has succeeded."""
 
 
 class Leadership(Protocol):
-    """Keeps one run from going on at two servers that share their state."""
+    """Prevents two servers that share their state from executing the same run."""
 
     async def deposed(self) -> None:
-        """Return when this server has to end its runs, since another may lead."""
+        """Return when this server must stop its runs, because another may be the leader."""
 
     def handover_s(self) -> float:
-        """Return how long runs of the leader before may still go on."""
+        """Return how long the previous leader's runs may still be active."""
 
 
 class Execution:
-    """The runs that wait and go on. All calls on one loop."""
+    """Manages queued and active runs. Use it on one event loop.
+
+    Attributes:
+        line: The queue of runs.
+        changed: Set when the queue has changed.
+        refusal: Returns why a job may not run now, or None.
+    """
 
     def __init__(
         self,
@@ -67,22 +73,10 @@ class Execution:
         may_run: Callable[[str], str | None],
         leading: Leadership | None = None,
     ) -> None:
-        """Prepare; `recover` takes up what was left.
+        """Allow ``at_once`` concurrent runs; call `recover` next.
 
-        Args:
-            store: Where jobs and runs are kept.
-            calls: Runs the targets.
-            notifier: Tells who wants to know how runs ended.
-            at_once: Runs that may go on side by side.
-            limits: Bounds of what waits.
-            clock: Wall-clock seconds.
-            may_run: Says why an owner may run no jobs, None when he may.
-            leading: Given where other servers may take over.
-
-        Attributes:
-            line: The runs that wait.
-            changed: Set when the line changed.
-            refusal: Says why a job may not run now, None when it may.
+        ``may_run`` returns why an owner may not run jobs, or None. ``leading`` is needed where
+        other servers may take over.
         """
         self._store = store
         self._calls = calls
@@ -103,7 +97,7 @@ class Execution:
         self._closing = asyncio.Event()
 
     async def recover(self) -> None:
-        """Take up the runs of before: those that wait, and those that a stopped server left."""
+        """Requeue the stored runs that are queued, or that a stopped server interrupted."""
         wait_s = 0.0 if self._leading is None else self._leading.handover_s()
         jobs = {
             found.job.id: found.job for found in await asyncio.to_thread(self._store[JobTable].all)
@@ -116,7 +110,7 @@ class Execution:
         self.go_on()
 
     async def close(self) -> None:
-        """End what goes on; the next server takes it up as it would after a crash."""
+        """Cancel active runs; the next server recovers them as it would after a crash."""
         self._closing.set()
         for going in self._going.values():
             going.cancel()
@@ -125,7 +119,7 @@ class Execution:
     # -- the line ------------------------------------------------------------------------------
 
     def add(self, job: Job, runs: Iterable[JobRun]) -> None:
-        """Let runs that are written down wait for their turn."""
+        """Queue runs that are already stored."""
         for run in runs:
             if run.state == "queued":
                 self._wait(job, run, run.scheduled)
@@ -141,14 +135,14 @@ class Execution:
         self.changed.set()
 
     def limit(self, at_once: int | None, of_jobs: Mapping[str, int]) -> None:
-        """Let fewer runs go on side by side than is set: in all, and of jobs by their ids."""
+        """Lower the concurrency limits: overall, and for jobs by id."""
         bounds = min(self._at_once, at_once or self._at_once), of_jobs
         if bounds != (self.line.at_once, self.line.most_of):
             self.line.at_once, self.line.most_of = bounds
             self.go_on()
 
     def explain_waits(self, reason: Callable[[str], str]) -> None:
-        """Give the runs that wait a text as their progress, by the name of their job."""
+        """Show ``reason(job name)`` as the progress of each queued run."""
         progress = self._calls.progress
         for run in self._explained:
             if run in progress and not progress[run].of:
@@ -158,17 +152,17 @@ class Execution:
         self._explained = list(texts)
 
     def expect(self, jobs: Iterable[Job]) -> None:
-        """Get ready for runs of these jobs, which will begin within seconds."""
+        """Prestart processes for runs of these jobs, which will begin within seconds."""
         self._calls.expect(jobs)
 
     def go_on(self) -> None:
-        """Begin the runs whose turn it is."""
+        """Start as many queued runs as the limits allow."""
         while not self._closing.is_set() and (waiting := self.line.next(self._clock())):
             task = asyncio.get_running_loop().create_task(self._take(waiting))
             self._tasks[waiting.run] = task
 
     async def wait(self, run_id: str, *, timeout_s: float) -> None:
-        """Wait until a run has ended, at most so long."""
+        """Wait until a run has ended or the timeout expires."""
         end = self._ends.get(run_id)
         if end is not None:
             with contextlib.suppress(TimeoutError):
@@ -176,7 +170,7 @@ class Execution:
                     await end.wait()
 
     async def cancel(self, run_id: str, reason: str) -> None:
-        """End a run for good, whether it waits or goes on; harmless when it has ended."""
+        """Cancel a queued or active run, without retries; a finished run is unaffected."""
         if self.line.leave(run_id):
             run = await asyncio.to_thread(self._store[RunTable].get, run_id)
             if run is not None:
@@ -189,7 +183,7 @@ class Execution:
             await self.cancel(run_id, reason)  # it may just have failed, and wait for a retry
 
     async def cancel_all(self, runs: Sequence[JobRun], reason: str) -> None:
-        """Cancel many runs at once. Those that were queued start no jobs that follow."""
+        """Cancel many runs. Those that were queued trigger no downstream jobs."""
         ended = {"state": "cancelled", "finished": self._clock(), "error": reason}
         queued = [run.model_copy(update=ended) for run in runs if self.line.leave(run.id)]
         await self.write(partial(self._store[RunTable].save_all, queued))
@@ -210,7 +204,7 @@ class Execution:
                 again = await self._try(job, run)
         except ClosingError:
             pass
-        except Exception:  # boundary: the other runs go on
+        except Exception:  # boundary: the other runs continue
             logger.exception("Run %s of job %s failed unexpectedly", waiting.run, waiting.job)
         finally:
             del self._tasks[waiting.run]
@@ -222,13 +216,13 @@ class Execution:
             self.changed.set()
 
     async def _try(self, job: Job, run: JobRun) -> float | None:
-        """Run the target once, and write down what came of it; return when it is tried again."""
+        """Make one attempt and store its outcome; return the time of the retry, if any."""
         now = self._clock()
         refused = self._may_run(job.owner) or self.refusal(job)
         if refused:
             await self._ended(run, "failed", error=refused)
             return None
-        # a further try of a flow goes on where the one before failed
+        # a retry of a flow resumes where the previous attempt failed
         resumes = run.id if run.folder else run.resumes
         folder = run.folder or self._calls.new_folder(job)
         try:
@@ -252,7 +246,7 @@ class Execution:
                 return await self._failed(job, run, MOVED)
         if going.cancelled():
             if self._closing.is_set() and run.id not in self._cancelled:
-                return None  # the next server finds it as it is
+                return None  # the next server recovers it
             if is_deposed and run.id not in self._cancelled:
                 return await self._begin_anew(job, run)  # written only if it leads again
             reason = self._cancelled.get(run.id, "The run was canceled.")
@@ -265,7 +259,7 @@ class Execution:
         return None
 
     async def _follow(self, going: asyncio.Task[dict[str, Any]]) -> bool:
-        """Wait for the end of a run; tell whether it was ended because another server may lead."""
+        """Wait for a run; return whether it was stopped because leadership was lost."""
         deposed = asyncio.ensure_future(
             asyncio.Future[None]() if self._leading is None else self._leading.deposed()
         )
@@ -278,7 +272,7 @@ class Execution:
         return is_deposed
 
     async def _failed(self, job: Job, run: JobRun, error: str) -> float | None:
-        """Write down that a run failed; return when it is tried again, None when it has ended."""
+        """Store a failed attempt; return the time of the retry, if any."""
         run = run.model_copy(update=await asyncio.to_thread(self._calls.left, job, run))
         wait_s = next_try_s(job, run)
         if wait_s is None:
@@ -290,7 +284,7 @@ class Execution:
         return ready
 
     async def _begin_anew(self, job: Job, run: JobRun, wait_s: float = 0.0) -> float | None:
-        """Let a run that a stopped server left go again; return when, None: never."""
+        """Requeue a run that a stopped server interrupted; return its start time, if any."""
         if run.attempt > job.retries.times + MOST_RESTARTS:
             return await self._failed(job, run, STOPPED)
         ready = self._clock() + wait_s
@@ -325,13 +319,9 @@ class Execution:
     def new_runs(
         self, jobs: Iterable[Job], cause: str, value: Any, *, after: JobRun | None = None
     ) -> list[tuple[Job, JobRun]]:
-        """Return runs for something that happened, each with its job; not written down yet.
+        """Return a new, unstored run for each job that an event triggers.
 
-        Args:
-            jobs: The jobs that it starts.
-            cause: Why they run, for people.
-            value: What happened, for the parameter that a trigger names.
-            after: The run whose end starts them.
+        ``value`` goes to the parameter that a trigger names. ``after`` is the upstream run.
         """
         now = self._clock()
         return [
@@ -352,7 +342,7 @@ class Execution:
         ]
 
     async def write(self, write: Callable[[], T]) -> T:
-        """Write to the store; when the disk does not take it, again and again until it does.
+        """Write to the store, retrying until the disk accepts it.
 
         Raises:
             ClosingError: The server stops meanwhile.

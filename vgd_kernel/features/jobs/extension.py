@@ -1,4 +1,4 @@
-"""Jobs in a Jupyter server: tells approvals who saves a file, and adapts jupyter-scheduler."""
+"""Jupyter server hooks: report file saves to job approvals, and adapt jupyter-scheduler."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from vgd_kernel.model.errors import PlatformError
 
 @contextlib.asynccontextmanager
 async def saving(handler: Any, path: str) -> AsyncIterator[None]:
-    """Surround the saving of a file by the user of a request.
+    """Wrap the saving of a file by the user of a request.
 
     Where another process runs the jobs, the save approves nothing.
     """

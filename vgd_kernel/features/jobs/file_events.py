@@ -1,8 +1,8 @@
-"""Hears from the system where files change, so that nobody looks at folders in which nothing does.
+"""File system notifications for file triggers, so that idle folders need no polling.
 
-The system's notifications say that something has happened, not what: whoever waits for files looks
-then. They are no use where others change the files (drives of the network, folders that a virtual
-machine shares), and a system watches only so many folders. There `is_quiet` is never true.
+A notification only prompts a scan. Notifications miss changes by other machines (network drives,
+folders that a virtual machine shares), and a system can watch only a limited number of folders. In
+those cases `is_quiet` is never true.
 """
 
 from __future__ import annotations
@@ -28,24 +28,24 @@ LOCAL = frozenset({
 """Kinds of file systems that only this machine writes to."""
 
 STEP_MS = 200
-"""Changes within so long are one; the thread that listens wakes up this often."""
+"""Changes within this time are batched; the listening thread wakes up this often."""
 
 ARMED_MS = 500
-"""So long after it began to listen, it says that it does."""
+"""Time after which a new watch is considered active."""
 
 logger = logging.getLogger(__name__)
-logging.getLogger("watchfiles").setLevel(logging.WARNING)  # it tells of each change
+logging.getLogger("watchfiles").setLevel(logging.WARNING)  # it logs every change
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where files appear that somebody waits for; a folder put there later is another place.
+    """The folder to watch for a pattern. A folder that replaces it is a different place.
 
     Attributes:
-        pattern: Names the files, as `Path.glob` takes it.
-        folder: What is listened to.
-        deep: Folders in it count, too.
-        identity: Device and number on it.
+        pattern: The files, as a `Path.glob` pattern.
+        folder: The watched folder.
+        deep: Subfolders are watched too.
+        identity: Device and inode number.
     """
 
     pattern: str
@@ -55,14 +55,10 @@ class Place:
 
 
 def place_of(root: Path, pattern: str) -> Place:
-    """Return where files appear that a pattern names; of a folder that is not there, what is above.
-
-    Args:
-        root: What the pattern is below.
-        pattern: As `Path.glob` takes it.
+    """Return the folder to watch for a glob pattern below ``root``, or its nearest existing parent.
 
     Raises:
-        OSError: Not even that is there.
+        OSError: ``root`` does not exist.
     """
     parts = Path(pattern).parts
     fixed = list(takewhile(lambda part: not set("*?[") & set(part), parts[:-1]))
@@ -74,20 +70,18 @@ def place_of(root: Path, pattern: str) -> Place:
 
 
 class FileEvents:
-    """Listens for those who wait for files, by their ids. All calls on one loop."""
+    """Watches folders for jobs, by job id. Use it on one event loop.
+
+    ``on_event`` is called after a relevant change, and when a watch becomes active.
+    """
 
     def __init__(self, on_event: Callable[[], None]) -> None:
-        """Prepare.
-
-        Args:
-            on_event: Called when there is news for somebody, or when listening has begun.
-        """
         self._on_event = on_event
         self._listeners: dict[bool, _Listener] = {}
         self._news: set[str] = set()
 
     def follow(self, places: Mapping[str, Place]) -> None:
-        """Listen for these and for nobody else; harmless when nothing is new."""
+        """Watch exactly these places; unchanged watches keep running."""
         for deep in (False, True):  # the library takes folders of one kind
             chosen = {id: place for id, place in places.items() if place.deep == deep}
             listener = self._listeners.get(deep)
@@ -98,16 +92,16 @@ class FileEvents:
                 self._listeners[deep] = _Listener(chosen, self._hear)
 
     def has_news(self, id: str) -> bool:
-        """Tell whether the system has told of a change since the last look."""
+        """Return whether a change was reported since the last scan."""
         return id in self._news
 
     def is_quiet(self, id: str) -> bool:
-        """Tell whether the system would tell of a change, and has told of none since a look."""
+        """Return whether a watch is active and has reported nothing since the last scan."""
         heard = any(each.listens and id in each.places for each in self._listeners.values())
         return heard and id not in self._news
 
     def look_begins(self, id: str) -> None:
-        """Forget what has happened so far: somebody looks."""
+        """Clear the reported changes, because a scan is starting."""
         self._news.discard(id)
 
     def _hear(self, ids: Iterable[str]) -> None:
@@ -115,7 +109,6 @@ class FileEvents:
         self._on_event()
 
     async def close(self) -> None:
-        """Listen no more."""
         for listener in self._listeners.values():
             listener.stop.set()
         for listener in self._listeners.values():
@@ -123,7 +116,7 @@ class FileEvents:
 
 
 class _Listener:
-    """A thread that the system tells of changes."""
+    """A thread that receives file system notifications."""
 
     def __init__(
         self, places: Mapping[str, Place], on_news: Callable[[Iterable[str]], None]
@@ -168,7 +161,7 @@ class _Listener:
             self.listens = False
 
     def _concerned(self, changes: Iterable[tuple[Change, str]]) -> set[str]:
-        """Return for whom this is news."""
+        """Return the ids of the jobs that these changes may affect."""
         seen = [(change, Path(path)) for change, path in changes]
         return {
             id
@@ -178,7 +171,7 @@ class _Listener:
 
 
 def concerns(place: Place, change: Change, path: Path) -> bool:
-    """Tell whether a change may be one of the files that somebody waits for."""
+    """Return whether a change may involve a file that matches a place's pattern."""
     if not path.is_relative_to(place.folder):
         return False
     pattern = Path(place.pattern)
@@ -189,7 +182,7 @@ def concerns(place: Place, change: Change, path: Path) -> bool:
 
 
 def _remote(folders: Iterable[Path]) -> Path | None:
-    """Return a folder whose files others may change without a word of this system, if any."""
+    """Return a folder whose files other machines may change without a notification, if any."""
     drives = {Path(drive.mountpoint): drive for drive in psutil.disk_partitions(all=True)}
     for folder in folders:
         holds = next((path for path in (folder, *folder.parents) if path in drives), folder)

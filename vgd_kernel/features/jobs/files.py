@@ -1,13 +1,12 @@
-"""Starts jobs when files appear or change.
+"""The file trigger: starts jobs when files appear or change.
 
-Files are looked at, which works on every file system and counts what happened while no server ran:
-when the system tells of a change (`file_events`), and again and again where it does not. A file
-counts as changed when two looks in a row find it the same: whoever writes it has stopped for that
-long.
+Files are scanned, which works on every file system and catches changes made while no server ran. A
+scan follows each file system notification (`file_events`), or repeats where there are none. A
+change counts once two consecutive scans agree, so the writer has paused for that long.
 
-A job must not start itself by what it writes. What Python wrote in its runs is known. What changed
-while a run had other programs at work may be its doing or somebody else's: that starts the job
-once, and the same file not again when it changes in that run, too.
+A job must not trigger itself with its own output. Files that Python wrote during its runs are
+known. A file that changed while a run had other programs active may or may not be its output: it
+starts the job once, but not again if it also changes during that run.
 """
 
 from __future__ import annotations
@@ -36,45 +35,38 @@ from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import cancel_and_wait
 
 LARGEST_SHARE = 0.1
-"""Looks take at most so much of the time: 50,000 files are looked at every few seconds. Only
-the second look at files that have just changed comes sooner."""
+"""Maximum share of time spent scanning: 50,000 files are scanned every few seconds. Only the second
+scan of files that have just changed comes sooner."""
 
 NEWS_SHARE = 0.5
-"""The same when the system tells of a change."""
+"""The share after a change notification."""
 
 QUIET_SHARE = 0.005
-"""The same where the system tells of no change: a folder may have been swapped for another one."""
+"""The share while a watch reports nothing; the folder may have been replaced."""
 
 QUIET_S = 30.0
-"""Shortest wait between two such looks."""
+"""Minimum time between scans while a watch reports nothing."""
 
 LAST_RUNS = 20
-"""So many runs are asked whether they wrote a file; it was seen to change seconds ago."""
+"""Number of recent runs that are checked for having written a changed file."""
 
 LATE_S = 0.1
-"""The system's time of a change is this much behind or ahead of the clock, at most."""
+"""Maximum difference between a file's timestamp and the clock."""
 
 logger = logging.getLogger(__name__)
 
 
 def settled(seen: Marks, before: Marks, now: Marks) -> list[str]:
-    """Return the files that have changed and change no more, in order of name.
-
-    Args:
-        seen: What the job knows.
-        before: The last look.
-        now: This look.
-    """
+    """Return the files that differ from ``seen`` but agree in the last two scans, sorted."""
     return sorted(
         path for path, mark in now.items() if seen.get(path) != mark and before.get(path) == mark
     )
 
 
 def look(root: Path, pattern: str) -> Marks:
-    """Return the files below a folder that a pattern names.
+    """Return the modification time and size of each file that matches a pattern.
 
-    What runs leave in their own folders counts only where the pattern says so: a job must not
-    start itself.
+    Run folders are skipped unless the pattern names them, so that a job does not trigger itself.
     """
     found: dict[str, tuple[int, int]] = {}
     own = RUNS in Path(pattern).parts
@@ -92,12 +84,12 @@ def look(root: Path, pattern: str) -> Marks:
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """A look at the files of a job.
+    """The timing of one scan of a job's files.
 
     Attributes:
         ended: When it ended, monotonic seconds.
-        took_s: How long it took.
-        settled: It saw the same as the one before.
+        took_s: Its duration.
+        settled: It agreed with the previous scan.
     """
 
     ended: float
@@ -108,14 +100,14 @@ class Look:
 def pause_s(
     last: Look, all_took_s: float, *, look_s: float, news: bool = False, quiet: bool = False
 ) -> float:
-    """Return how long after a look the files of a job are looked at again.
+    """Return the delay before the next scan of a job's files.
 
     Args:
-        last: The look.
-        all_took_s: What the last looks at the files of all jobs took together.
-        look_s: Shortest pause.
-        news: The system tells of a change.
-        quiet: The system would tell of changes, and tells of none.
+        last: The previous scan.
+        all_took_s: The total duration of the latest scans of all jobs.
+        look_s: The minimum delay.
+        news: A change was reported.
+        quiet: A watch is active and has reported nothing.
     """
     if not last.settled:
         return max(look_s, all_took_s)
@@ -125,17 +117,9 @@ def pause_s(
 
 
 class Files:
-    """Looks for the files of all jobs that wait for some."""
+    """Scans the files of all jobs with a file trigger, at least ``look_s`` apart."""
 
     def __init__(self, root: Path, store: Store, execution: Execution, look_s: float) -> None:
-        """Prepare; `start` begins to look.
-
-        Args:
-            root: The server's folder.
-            store: Where jobs are kept, and what they have seen.
-            execution: Takes the runs.
-            look_s: Wait between two looks.
-        """
         self._root = root
         self._store = store
         self._execution = execution
@@ -151,7 +135,7 @@ class Files:
         self._task: asyncio.Task[None] | None = None
 
     async def start(self) -> None:
-        """Begin to look; jobs that catch nothing up forget what they knew."""
+        """Start scanning. Jobs with ``catch_up = skip`` ignore earlier changes."""
         for job in await asyncio.to_thread(self._store[JobTable].of_kind, "file"):
             if job.catch_up == "skip" and isinstance(job.trigger, FileTrigger):
                 pattern = job.trigger.path
@@ -160,12 +144,11 @@ class Files:
         self._task = asyncio.get_running_loop().create_task(self._watch())
 
     def refresh(self) -> None:
-        """Take notice that jobs have changed."""
+        """Reload the jobs."""
         self._jobs_changed = True
         self._wake.set()
 
     async def close(self) -> None:
-        """Look no more."""
         await cancel_and_wait(self._task)
         await self._events.close()
 
@@ -190,7 +173,7 @@ class Files:
                     await self._look(job)
                 except ClosingError:
                     return
-                except Exception:  # boundary: the other jobs go on
+                except Exception:  # boundary: the other jobs continue
                     logger.exception("Cannot check the files of job %s", job.name)
                 ended = time.monotonic()
                 self._looks[job.id] = Look(ended, ended - began, self._before[job.id] == seen)
@@ -200,7 +183,7 @@ class Files:
                     await self._wake.wait()
 
     def _next_look(self, job: Job) -> float:
-        """Return when the files of a job are looked at next, monotonic seconds."""
+        """Return the time of a job's next scan, in monotonic seconds."""
         last = self._looks.get(job.id)
         if last is None:
             return 0.0
@@ -213,7 +196,7 @@ class Files:
         places = dict[str, Place]()
         for job in jobs:
             assert isinstance(job.trigger, FileTrigger), "only these are asked for"
-            with contextlib.suppress(OSError):  # then its files are looked at
+            with contextlib.suppress(OSError):  # its files are polled instead
                 places[job.id] = place_of(self._root, job.trigger.path)
         return places
 

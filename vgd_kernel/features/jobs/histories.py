@@ -1,4 +1,4 @@
-"""The folders in which the runs of a job keep their history, and its retention. All of it blocks.
+"""The history folders of job runs, and their retention. Every function blocks.
 
 A history is in the folder of its run, so it moves with that, is deleted with it, and is part of
 every backup. `vgd_kernel.services.history` describes its content.

@@ -1,6 +1,6 @@
-"""What counts as the code of a job: its notebook or flow, and the local files that this uses.
+"""The code of a job: its notebook or flow, and the local files that it uses.
 
-Outputs, formatting and data files do not count. All of it blocks.
+Outputs, formatting and data files do not count.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def text_of(file: Path) -> str:
 
 
 def listing(file: Path, text: str) -> str:
-    """Return the code of a file's content, in lines that people can compare."""
+    """Return only the code in a file's content, in lines that can be diffed."""
     try:
         if file.suffix == ".json":
             entries = FlowDocument.from_json(text).canonical()

@@ -1,9 +1,9 @@
-"""The line in which runs wait for their turn. Pure: it is told the time.
+"""The queue of job runs, with concurrency limits. Pure: the caller passes the time.
 
-A run leaves it when its moment has come, fewer runs than allowed go on in all, and fewer of its
-job. Who came first goes first, but nobody waits for a run that may not go yet.
+A run starts when its time has come and both the overall and its job's limit allow it. Runs start in
+order, but a blocked run does not hold up others.
 
-Runs of a backfill wait in a backlog and join the line a few at a time. So they take turns with the
+Runs of a backfill wait in a backlog and join the queue a few at a time. So they alternate with
 other runs, and do not count as busy for the overlap rule and the queue limit.
 """
 
@@ -17,14 +17,14 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """A run that waits.
+    """A queued run.
 
     Attributes:
         run: Its id.
-        job: Id of its job.
-        at_once: Runs of this job that may go on side by side.
-        awaited: Another run waits for its end; so it may go however many do, or both would wait.
-        name: Of its job.
+        job: Its job's id.
+        at_once: The job's concurrency limit.
+        awaited: Another run waits for it, so it ignores the overall limit to avoid a deadlock.
+        name: Its job's name.
         is_backfill: It belongs to a backfill.
     """
 
@@ -37,15 +37,14 @@ class Waiting:
 
 
 class Line:
-    """Runs that wait, and how many go on.
+    """Holds queued runs and counts active ones.
 
     Attributes:
-        at_once: Runs that may go on side by side.
-        most_of: Lower numbers than their own for some jobs, by id.
+        at_once: The overall concurrency limit.
+        most_of: Reduced limits for some jobs, by id.
     """
 
     def __init__(self, at_once: int) -> None:
-        """Let at most so many runs go on side by side."""
         self.at_once = at_once
         self.most_of: Mapping[str, int] = {}
         self._waiting: dict[str, Waiting] = {}
@@ -57,7 +56,7 @@ class Line:
         self._admitted: Counter[str] = Counter()
 
     def add(self, waiting: Waiting, *, ready: float, now: float) -> None:
-        """Let a run wait, from a moment on that may lie ahead."""
+        """Queue a run that may start at the time ``ready``."""
         if not waiting.is_backfill:
             self._of_job[waiting.job] += 1
         if ready <= now:
@@ -71,7 +70,7 @@ class Line:
         queue[waiting.run] = waiting
 
     def _admit(self) -> None:
-        """Move as many runs of each backlog into the line as their job may run at once."""
+        """Move runs from each backlog into the queue, up to their job's concurrency limit."""
         for job, backlog in list(self._backlog.items()):
             while backlog and self._admitted[job] < (first := next(iter(backlog.values()))).at_once:
                 self._waiting[first.run] = backlog.pop(first.run)
@@ -80,7 +79,7 @@ class Line:
                 del self._backlog[job]
 
     def next(self, now: float) -> Waiting | None:
-        """Take out the run that may go now; None when none may."""
+        """Remove and return a run that may start now, if any."""
         while self._later and self._later[0][0] <= now:
             _, _, waiting = heapq.heappop(self._later)
             self._enter(waiting)
@@ -97,12 +96,12 @@ class Line:
         return None
 
     def ended(self, job: str, *, is_backfill: bool = False) -> None:
-        """A run of a job that `next` gave goes on no more."""
+        """Record that a run which `next` returned has ended."""
         _less(self._running, job)
         _less(self._admitted if is_backfill else self._of_job, job)
 
     def leave(self, run: str) -> bool:
-        """Take out a run that waits; False when it does not."""
+        """Remove a queued run; return False if it is not queued."""
         if waiting := self._waiting.pop(run, None):
             _less(self._admitted if waiting.is_backfill else self._of_job, waiting.job)
             return True
@@ -118,19 +117,19 @@ class Line:
         return True
 
     def ready(self) -> list[Waiting]:
-        """Return the runs that wait for nothing but their turn."""
+        """Return the runs that wait only for a free slot."""
         return list(self._waiting.values())
 
     def busy(self, job: str) -> int:
-        """Return how many runs of a job go on or wait."""
+        """Return the number of a job's active and queued runs."""
         return self._of_job[job]
 
     def next_ready(self) -> float | None:
-        """Return when the next run that waits for its moment may go; None when none does."""
+        """Return the earliest start time of the delayed runs, if any."""
         return self._later[0][0] if self._later else None
 
     def clock_set_back(self, seconds: float) -> None:
-        """Keep the waits as long as they were."""
+        """Shift the start times so that the remaining delays are unchanged."""
         self._later = [(ready - seconds, came, each) for ready, came, each in self._later]
 
 

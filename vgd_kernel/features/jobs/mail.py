@@ -1,4 +1,4 @@
-"""An email, and sending it by SMTP. Everything blocks."""
+"""Email messages and their delivery by SMTP. Every function blocks."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.model.tls import as_usual
 
 TIMEOUT_S = 20.0
-"""Longest silence of a mail server."""
+"""Timeout for the mail server."""
 
 MOST_BYTES = 15_000_000
-"""Of all attachments of an email. Encoding adds a third, and many servers stop at 25 MB."""
+"""Limit for all attachments. Encoding adds a third, and many servers stop at 25 MB."""
 
 MAX_CHARACTERS = 1_000_000
-"""Of the body."""
+"""Limit for the body."""
 
 _ADDRESS = re.compile(r'[^\s@<>,;"]+@[^\s@<>,;"]+')
 
@@ -79,11 +79,7 @@ class Mail:
         return replace(self, to=to, cc=cc, bcc=bcc)
 
     def check_size(self) -> None:
-        """Refuse an email that is too large.
-
-        Raises:
-            FlowError: It is.
-        """
+        """Raise `FlowError` if the email is too large."""
         if sum(len(each.content) for each in self.attachments) > MOST_BYTES:
             raise FlowError(
                 f"The attachments exceed the limit of {MOST_BYTES / 1e6:g} MB. Attach less data, "
@@ -141,7 +137,6 @@ class Rejection:
         return 400 <= self.code < 500
 
     def __str__(self) -> str:
-        """Return it as a sentence."""
         return f"The mail server refused {self.address}: {self.code} {self.reason}"
 
 

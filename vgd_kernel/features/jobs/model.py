@@ -1,4 +1,4 @@
-"""Jobs and their runs: what is run, when, and what happens when it goes wrong.
+"""The data model of jobs: triggers, retries, notifications and runs.
 
 A job is a notebook or a flow with parameters and a trigger. These models are the JSON of the REST
 API, of ``vgd job --json`` and of the store.
@@ -25,7 +25,7 @@ ENDED = frozenset({"succeeded", "failed", "cancelled", "skipped"})
 """States in which a run does not change any more."""
 
 MOST_RETRIES = 1000
-"""More tries of one run are a slip of the keyboard."""
+"""A higher number is probably a typo."""
 
 MOST_BACKFILL_RUNS = 1000
 """Due times in one backfill: almost three years of a daily job, six weeks of an hourly one."""
@@ -60,7 +60,7 @@ class TimeTrigger(_Part):
 
 
 class CronTrigger(TimeTrigger):
-    """Runs at the times of a cron text.
+    """Runs at the times of a cron expression.
 
     Attributes:
         cron: Five fields (minute hour day month weekday), a word such as ``@daily``; see
@@ -74,7 +74,7 @@ class CronTrigger(TimeTrigger):
 
 
 class IntervalTrigger(TimeTrigger):
-    """Runs again and again, the first time one interval after the job was made.
+    """Runs repeatedly, starting one interval after the job was created.
 
     Attributes:
         every_s: Seconds from due time to due time.
@@ -97,11 +97,10 @@ class OnceTrigger(TimeTrigger):
 
 
 class EventTrigger(_Part):
-    """What happens outside starts a run.
+    """An event starts a run.
 
     Attributes:
-        parameter: Name of the parameter that gets what happened; empty: none does.
-        traceparent: The trace of the message that has asked for it, if that is traced.
+        parameter: Name of the parameter that gets the event's value, if any.
     """
 
     parameter: str = ""
@@ -161,7 +160,7 @@ Trigger = Annotated[
 
 
 class Retries(_Part):
-    """What happens after a failure.
+    """The retry policy of a job, with exponential backoff.
 
     Attributes:
         times: Further tries after the first one.
@@ -177,7 +176,7 @@ class Retries(_Part):
 
 
 class Notify(_Part):
-    """Who is told how a run ended.
+    """A recipient of notifications about a job's runs.
 
     Attributes:
         on: ``failure``: no further try is left, and no run failed in the hour before; ``recovery``:
@@ -200,11 +199,11 @@ class Notify(_Part):
 
 
 class Keep(_Part):
-    """Which runs stay known, with their executed copies.
+    """Retention of runs and their executed copies.
 
     Attributes:
-        runs: So many of the newest.
-        days: None older than so many days; None: of any age.
+        runs: Maximum number of runs.
+        days: Maximum age; None for no limit.
     """
 
     runs: int = Field(default=200, ge=1, le=100_000)
@@ -212,24 +211,23 @@ class Keep(_Part):
 
 
 class JobPlan(_Part):
-    """What a person says of a job.
+    """The user-defined settings of a job.
 
     Attributes:
         target: Notebook (``.ipynb``) or flow (``.flow.json``), path below the server's root.
-        name: For people; the target's name when empty.
+        name: Display name; the target's name when empty.
         paused: Runs only on demand while true.
         parameters: Values for the parameters of the target.
-        kernel: Name of the kernel that runs the notebook; empty: the one that it names.
+        kernel: Name of the kernel that runs the notebook; empty for the notebook's own.
         trigger: When it runs.
-        retries: What happens after a failure.
-        timeout_s: A run that takes longer is ended and has failed; None: no limit.
-        at_once: Runs of this job that may go on side by side.
-        when_busy: What a due time does while so many go on: its run waits, or is left out.
-        catch_up: What becomes of due times at which no server ran: left out, one run for all of
-            them, or a run for each.
-        notify: Who is told how a run ended.
-        keep: Which runs stay known.
-        placement: Labels and resources of the worker that it runs on; None: beside the server.
+        retries: The retry policy.
+        timeout_s: A run that takes longer is stopped and fails; None for no limit.
+        at_once: Maximum concurrent runs of this job.
+        when_busy: Whether a run that is due at that maximum is queued or skipped.
+        catch_up: For due times missed while no server ran: skip them, run once, or run each.
+        notify: Recipients of notifications.
+        keep: Retention of runs.
+        placement: Labels and resources of its worker; None for the server's machine.
     """
 
     target: str = Field(min_length=1)
@@ -249,7 +247,7 @@ class JobPlan(_Part):
 
 
 class Job(JobPlan):
-    """A job as it is kept.
+    """A stored job.
 
     Attributes:
         id: Unique, 16 hex digits.
@@ -263,7 +261,7 @@ class Job(JobPlan):
 
 
 class Progress(_Part):
-    """How far a run has come.
+    """The progress of a run.
 
     Attributes:
         done: Steps that are done.
@@ -277,7 +275,7 @@ class Progress(_Part):
 
 
 class JobRun(_Part):
-    """One run of a job, with its further tries.
+    """One run of a job, including its retries.
 
     Attributes:
         id: Unique, 16 hex digits.
@@ -341,7 +339,7 @@ class JobRun(_Part):
 
 
 class Notice(_Part):
-    """What somebody is told of a run.
+    """A pending notification about a run.
 
     Attributes:
         to: As in `Notify`.
@@ -361,7 +359,7 @@ class Notice(_Part):
 
 
 def trigger_text(trigger: Mapping[str, Any]) -> str:
-    """Return a trigger's JSON for people.
+    """Return a readable description of a trigger's JSON.
 
     >>> trigger_text({"kind": "cron", "cron": "0 6 * * *", "timezone": "UTC"})
     '0 6 * * * (UTC)'
@@ -388,7 +386,7 @@ def trigger_text(trigger: Mapping[str, Any]) -> str:
 
 
 def utc_text(epoch_s: float) -> str:
-    """Return a moment for people, in UTC.
+    """Format a timestamp in UTC.
 
     >>> utc_text(0)
     '1970-01-01 00:00:00 UTC'

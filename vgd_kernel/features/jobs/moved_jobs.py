@@ -1,4 +1,4 @@
-"""The paths that jobs and their runs hold, after a move. All of it blocks."""
+"""Updates the paths in jobs and their runs after a file or folder has moved. Blocks."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Tells people and flows how runs ended: by log, webhook, mail, or a message to a deployed flow.
+"""Sends a job's notifications when a run ends: to the log, a webhook, email or a deployed flow.
 
-What is to be told lies in the store until it was, so it survives a restart.
+A notification stays in the store until delivery has finished, so it survives a restart.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ logger = logging.getLogger(__name__)
 
 
 class Notifier:
-    """Works through what is to be told. All calls on one loop."""
+    """Sends the stored notifications. Use it on one event loop."""
 
     def __init__(
         self,
@@ -41,15 +41,6 @@ class Notifier:
         *,
         waits_s: Sequence[float] = WAITS_S,
     ) -> None:
-        """Prepare.
-
-        Args:
-            table: What is to be told.
-            settings: Name the mail server, and where notices come from.
-            send: Hands a message to a deployed flow.
-            root: The server's folder, below which runs have their reports.
-            waits_s: See `WAITS_S`.
-        """
         self._table = table
         self._settings = settings
         self._root = root
@@ -57,14 +48,14 @@ class Notifier:
         self._telling: dict[int, asyncio.Task[None]] = {}
 
     async def look(self) -> None:
-        """Begin to tell what is new in the table."""
+        """Start sending the notifications that are new in the store."""
         for number, notice in (await asyncio.to_thread(self._table.all)).items():
             if number not in self._telling:
                 task = asyncio.get_running_loop().create_task(self._tell(number, notice))
                 self._telling[number] = task
 
     async def close(self) -> None:
-        """Stop; what was not told is told by the next server."""
+        """Stop; the next server sends the remaining notifications."""
         await cancel_and_wait(*self._telling.values(), ignore_errors=True)
 
     async def _tell(self, number: int, notice: Notice) -> None:
@@ -100,7 +91,7 @@ class Notifier:
                 file.write(f"--- notification to {notice.to}: {problem}\n")
         try:
             self._table.record_delivery(notice, problem)
-        except (VgdError, sqlite3.Error) as error:  # the delivery goes on
+        except (VgdError, sqlite3.Error) as error:  # the delivery continues
             logger.warning("Cannot update run %s: %s", notice.run.id, error)
 
     async def _enclose(self, notice: Notice) -> tuple[list[Attachment], list[str]]:
@@ -109,13 +100,13 @@ class Notifier:
         report = RunReport(self._root, notice.name, notice.run)
         try:
             return await asyncio.to_thread(enclose, report, notice.name, notice.attach)
-        except Exception:  # boundary: a notebook may hold anything, and the mail goes all the same
+        except Exception:  # boundary: a notebook may hold anything; send the email anyway
             logger.exception("Could not generate the report of job %s", notice.name)
             return [], ["The report is not attached. See the server log for the reason."]
 
 
 def as_json(notice: Notice, settings: ScheduleSettings | None = None) -> dict[str, Any]:
-    """Return what web servers and flows get: the occasion, texts for people, and the run."""
+    """Return the JSON body for webhooks and flows: the occasion, the text and the run."""
     settings = settings or ScheduleSettings()
     return {
         "on": notice.on,

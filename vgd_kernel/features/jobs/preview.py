@@ -1,4 +1,4 @@
-"""What can be told of a job before it is kept, and of runs before they are due."""
+"""Previews an unsaved job for the form, and lists upcoming runs for the calendar."""
 
 from __future__ import annotations
 
@@ -18,26 +18,26 @@ from vgd_kernel.features.jobs.timetable import CronError, count_due, next_due
 from vgd_kernel.model.cron import read_cron
 
 NEXT_TIMES = 4
-"""Due times that are told of a job while it is written."""
+"""Number of due times in a preview."""
 
 MOST_A_DAY = 24
-"""Coming runs of one job that a calendar gets for a day; more of them are a blur."""
+"""Maximum upcoming runs per job and day in the calendar; more would be unreadable."""
 
 MOST_COMING = 5000
-"""Coming runs in all that a calendar gets."""
+"""Maximum upcoming runs in the calendar."""
 
 DAY_S = 86_400.0
 
 
 @dataclass(frozen=True, slots=True)
 class Preview:
-    """What a form shows while a job is written.
+    """The feedback that the form shows while a job is edited.
 
     Attributes:
-        problems: Field and text of each thing that is wrong.
-        when: When the job runs, in words; empty when its trigger is wrong.
-        next: Its next due times, seconds since the epoch.
-        warnings: What may be a slip, and is taken all the same.
+        problems: The field and message of each error.
+        when: The trigger in words; empty if it is invalid.
+        next: The next due times, seconds since the epoch.
+        warnings: Likely mistakes that are accepted anyway.
     """
 
     problems: tuple[tuple[str, str], ...]
@@ -47,16 +47,10 @@ class Preview:
 
 
 def preview(fields: Mapping[str, Any], checks: Checks, now: float) -> Preview:
-    """Return what can be told of a job that is being written; reads its target.
-
-    Args:
-        fields: As in `vgd_kernel.features.jobs.model.JobPlan`, also wrong ones.
-        checks: Those that it has to pass when it is kept.
-        now: Seconds since the epoch.
-    """
+    """Validate the possibly invalid `JobPlan` fields of an unsaved job; reads its target."""
     given = {"id": "new", "created": now}
     problems: dict[str, str] = {}
-    # a check ends at the first thing that it finds: with parts left out it goes on to the others
+    # validation stops at the first error, so omit parts to find the others
     warnings = list[str]()
     for left_out in ("", "trigger", "parameters"):
         said = {name: value for name, value in fields.items() if name != left_out}
@@ -69,7 +63,7 @@ def preview(fields: Mapping[str, Any], checks: Checks, now: float) -> Preview:
         except FieldError as error:
             problems |= dict(error.problems)
     when, times = "", list[float]()
-    try:  # the trigger for itself: what else is wrong does not matter
+    try:  # the trigger alone, regardless of other errors
         job = read_job({**given, "target": "-", "trigger": fields.get("trigger", {"kind": "none"})})
         while len(times) < NEXT_TIMES:
             due = next_due(job, times[-1] if times else now)
@@ -78,17 +72,17 @@ def preview(fields: Mapping[str, Any], checks: Checks, now: float) -> Preview:
             times.append(due)
         when = in_words(job.trigger)
     except (FieldError, CronError):
-        pass  # it stands among the problems
+        pass  # already among the problems
     return Preview(tuple(problems.items()), when, tuple(times), tuple(warnings))
 
 
 def defaults() -> dict[str, Any]:
-    """Return the fields that a job has when they are not said, as JSON."""
+    """Return the default fields of a job as JSON."""
     return JobPlan(target="-").model_dump(mode="json", exclude={"target"})
 
 
 def in_words(trigger: Trigger) -> str:
-    """Return when a trigger starts a job, as a person says it.
+    """Describe a trigger in plain English.
 
     >>> in_words(CronTrigger(cron="0 6 * * 1-5", timezone="Europe/Berlin"))
     'at 06:00 on Monday through Friday, Europe/Berlin'
@@ -119,13 +113,7 @@ def _cron_in_words(text: str) -> str:
 
 
 def coming(jobs: Iterable[Job], begin: float, end: float) -> list[tuple[str, float]]:
-    """Return the runs that the clock will start in a span of time: id of the job, due time.
-
-    Args:
-        jobs: Jobs that are not paused.
-        begin: Seconds since the epoch; not before now.
-        end: Seconds since the epoch; not included.
-    """
+    """Return the job id and due time of each scheduled run of unpaused jobs in ``[begin, end)``."""
     found: list[tuple[str, float]] = []
     for job in jobs:
         day, count, due = begin, 0, begin - 0.001
@@ -145,7 +133,7 @@ def coming(jobs: Iterable[Job], begin: float, end: float) -> list[tuple[str, flo
 
 
 def count_coming(jobs: Iterable[Job], begin: float, end: float) -> int:
-    """Return how many runs the clock will start in a span of time; see `coming`."""
+    """Count the scheduled runs in a time range; see `coming`."""
     count = 0
     for job in jobs:
         with suppress(CronError):  # the zones of this machine have changed

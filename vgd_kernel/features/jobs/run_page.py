@@ -1,4 +1,4 @@
-"""A run without a report node as a page: the executed notebook without its code, or the results."""
+"""Renders a run without a report node as HTML: its notebook without code, or its results."""
 
 from __future__ import annotations
 
@@ -127,7 +127,7 @@ def results_page(title: str, results: Mapping[str, Any]) -> str:
 
 
 def result_text(value: Any) -> str:
-    """Return a result for people; a traceback in it loses the code that it quotes."""
+    """Return a result as text, without the source code that tracebacks quote."""
     value = _without_code(value)
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
 

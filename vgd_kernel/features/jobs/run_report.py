@@ -1,4 +1,4 @@
-"""The report of a run: what its readers get, as a page, as PDF and as files. All of it blocks."""
+"""The report of a run as an HTML page, a PDF and downloadable files. Every function blocks."""
 
 from __future__ import annotations
 
@@ -36,14 +36,13 @@ class RunReport:
     """
 
     def __init__(self, root: Path, name: str, run: JobRun) -> None:
-        """Take the server's folder, the name of the job and the run."""
         self._root = root.resolve()
         self._folder = self._root / run.folder
         self._name = name
         self._run = run
 
     def files(self) -> dict[str, Path]:
-        """Return what the run wrote for people, by path below its folder; links lead nowhere."""
+        """Return the run's report files by relative path, except links that lead outside."""
         paths = (self._root / file for file in self._run.files if file.lower().endswith(READABLE))
         return {
             path.relative_to(self._folder).as_posix(): path
@@ -97,7 +96,7 @@ class RunReport:
             ) from None
 
     def _once(self, name: str, make: Callable[[], bytes]) -> bytes:
-        """Return what is made of the run; it is kept in its folder, and goes with that."""
+        """Return ``make()``, cached in the run's folder."""
         if not self._run.folder:
             return make()
         file = self._folder / name
@@ -113,7 +112,7 @@ class RunReport:
 
 
 def report_url(settings: ScheduleSettings, job: str, run: str = "") -> str:
-    """Return the address of the newest report of a job, or of that of one run.
+    """Return the URL of a job's latest report, or of one run's.
 
     It is a path alone where nobody has said how people reach the server.
 

@@ -1,4 +1,4 @@
-"""What this feature's nodes ask their context for."""
+"""Provides the services that the notebook, job, notify and send email nodes use."""
 
 from __future__ import annotations
 
@@ -38,7 +38,6 @@ def services(settings: Settings) -> dict[type, object]:
 
 
 def _notebooks(at_once: int) -> Notebooks:
-    """Return what runs the notebooks of flows in this process, so many at once."""
     from vgd_kernel.features.jobs.running.notebooks import Notebooks
     from vgd_kernel.features.jobs.running.runner import Runner
 
@@ -47,7 +46,6 @@ def _notebooks(at_once: int) -> Notebooks:
 
 
 def _server_jobs() -> ServerJobs:
-    """Return what starts jobs for the flows in this process."""
     from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
 
     environment = whole_environment()
@@ -55,7 +53,6 @@ def _server_jobs() -> ServerJobs:
 
 
 def _mailer(settings: Settings) -> Mailer:
-    """Return what sends email for the flows in this process."""
     from vgd_kernel.features.jobs.settings import ScheduleSettings
 
     own, environment = settings[ScheduleSettings], whole_environment()

@@ -18,7 +18,6 @@ class JobSandboxes:
     """Joins the server's `Access` with the store. Every method blocks."""
 
     def __init__(self, store: Store, access: Access, root: Path) -> None:
-        """Take the store, the server's rules and its root folder."""
         self._store, self._access, self._root = store, access, root
 
     def choice(self, id: str) -> SandboxChoice:

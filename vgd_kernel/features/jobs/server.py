@@ -1,4 +1,4 @@
-"""Jobs in a server: the scheduler, and where its runs are carried out."""
+"""Sets up the job scheduler and its runner in a server."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The schedule: jobs, their due times and their runs."""
+"""The job scheduler's entry point: manages jobs and their runs, and starts the triggers."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
 
 GIVEN = frozenset({"id", "owner", "created"})
-"""Fields that the schedule sets; nobody changes them."""
+"""Read-only fields, which the scheduler sets."""
 
 
 def anybody(_: str) -> str | None:
@@ -52,7 +52,14 @@ def anybody(_: str) -> str | None:
 
 
 class Schedule:
-    """Runs notebooks and flows by the clock and by events. All calls on the loop of `start`."""
+    """Runs notebooks and flows on a schedule and on events. Use it on the loop of `start`.
+
+    Attributes:
+        approvals: The revisions that jobs may run.
+        backfills: Runs for past ranges.
+        calendar: The runs of all jobs by time.
+        execution: The queued and active runs.
+    """
 
     def __init__(
         self,
@@ -68,25 +75,19 @@ class Schedule:
         has_editors: bool = False,
         secrets: SecretStore | None = None,
     ) -> None:
-        """Prepare; `start` does the work.
+        """Set up the scheduler without starting it.
 
         Args:
-            store: Where jobs and runs are kept.
-            runner: Executes what jobs name.
-            root: Folder that targets are below; nothing outside of it is run.
+            store: Stores jobs and runs.
+            runner: Executes targets.
+            root: The folder of the targets; nothing outside of it runs.
             settings: See `ScheduleSettings`.
             clock: Wall-clock seconds.
-            may_run: Says why an owner may run no jobs, None when he may.
-            send: Hands a message to a node of a deployment.
-            leading: Given where other servers may take over.
-            has_editors: Whether people who may not schedule can change the files below ``root``.
-            secrets: Gets the secrets in parameters and in the URLs of notifications.
-
-        Attributes:
-            approvals: The revisions that jobs may run.
-            backfills: Runs for past ranges.
-            calendar: The runs of all jobs by time.
-            execution: The runs that wait and go on.
+            may_run: Returns why an owner may not run jobs, or None.
+            send: Sends a message to a node of a deployment.
+            leading: Needed where other servers may take over.
+            has_editors: Whether users who may not schedule can change the files below ``root``.
+            secrets: Stores the secrets in parameters and in the URLs of notifications.
         """
         settings = settings or ScheduleSettings()
         self._store = store
@@ -124,7 +125,7 @@ class Schedule:
         )
 
     async def start(self) -> None:
-        """Take up the runs that a stopped server left behind, and begin to look at the clock."""
+        """Recover the runs that a stopped server left, and start the triggers."""
         await asyncio.to_thread(self.approvals.adopt)
         await self._notifier.look()
         await self._execution.recover()
@@ -133,7 +134,7 @@ class Schedule:
         await self._topics.refresh()
 
     async def close(self) -> None:
-        """End what goes on and stop looking at the clock."""
+        """Stop the triggers and the active runs."""
         await self._topics.close()
         await self._files.close()
         await self._due.close()
@@ -184,7 +185,7 @@ class Schedule:
         return job
 
     async def pause(self, id: str, *, paused: bool) -> None:
-        """Run a job only on demand, or by its trigger again; its target need not be there.
+        """Pause or resume a job, even if its target is missing.
 
         Raises:
             UnknownJobError: There is none.
@@ -228,7 +229,7 @@ class Schedule:
             trigger = found.job.trigger
 
     async def remove(self, id: str) -> None:
-        """Cancel what runs of a job and forget it; executed copies stay.
+        """Cancel a job's runs and delete it; executed copies remain.
 
         Raises:
             FieldError: Other jobs start after it.
@@ -251,11 +252,7 @@ class Schedule:
         await self._jobs_changed()
 
     async def get(self, id: str) -> Job:
-        """Return a job.
-
-        Raises:
-            UnknownJobError: There is none.
-        """
+        """Return a job, or raise `UnknownJobError`."""
         return (await self._found(id)).job
 
     async def _found(self, id: str) -> DueJob:
@@ -301,7 +298,7 @@ class Schedule:
         return text
 
     async def preview(self, fields: Mapping[str, Any]) -> Preview:
-        """Return what can be told of a job that is being written; nothing is kept."""
+        """Validate an unsaved job without storing anything."""
         checks = Checks(self._checks.root)  # these store no secrets
         return await asyncio.to_thread(preview, fields, checks, self._clock())
 
@@ -318,7 +315,7 @@ class Schedule:
         traceparent: str = "",
         due_time: str = "",
     ) -> JobRun:
-        """Run a job once, at once or when its turn comes; return the run.
+        """Queue one run of a job, and return it.
 
         Args:
             id: Of the job.
@@ -422,11 +419,7 @@ class Schedule:
         return [self._now(run) for run in await asyncio.to_thread(self._store[RunTable].of, id)]
 
     async def run(self, id: str, run_id: str) -> JobRun:
-        """Return one run of a job.
-
-        Raises:
-            UnknownJobError: There is none.
-        """
+        """Return one run of a job, or raise `UnknownJobError`."""
         found = await asyncio.to_thread(self._store[RunTable].get, run_id)
         if found is None or found.job != id:
             raise UnknownJobError(
@@ -435,38 +428,24 @@ class Schedule:
         return self._now(found)
 
     def _now(self, run: JobRun) -> JobRun:
-        """Return a run with how far it has come."""
+        """Return a run with its current progress."""
         progress = self._calls.progress.get(run.id)
         return run if progress is None else run.model_copy(update={"progress": progress})
 
     async def log(self, id: str, run_id: str, *, after: int = 0) -> dict[str, Any]:
-        """Return what a run printed: ``text``, and ``next``, the ``after`` of the next call.
-
-        Args:
-            id: Of the job.
-            run_id: Of the run.
-            after: Bytes that are known already.
-
-        Raises:
-            UnknownJobError: There is no such run.
-        """
+        """Return a run's log from the byte offset ``after``: ``text``, and the ``next`` offset."""
         run = await self.run(id, run_id)
         text, upto = await asyncio.to_thread(self._calls.log, run, after)
         return {"text": text, "next": upto}
 
     async def undeclared(self, id: str, names: Iterable[str] | None = None) -> list[str]:
-        """Return a warning for each value that a job's notebook does not declare.
-
-        Args:
-            id: Of the job.
-            names: Of the values; those of the job itself when absent.
-        """
+        """Warn of each parameter name (by default, the job's) that its notebook lacks."""
         job = await self.get(id)
         chosen = job.parameters if names is None else names
         return await asyncio.to_thread(self._checks.undeclared, job, chosen)
 
     async def remarks(self, id: str) -> dict[str, Any]:
-        """Return what to tell the author of a job: ``warnings`` and ``watches``, unless empty."""
+        """Return the nonempty ``warnings`` and ``watches`` for a job's author."""
         job = await self.get(id)
         misplaced = await asyncio.to_thread(self._checks.misplaced_pattern, job)
         remarks = {
@@ -476,7 +455,7 @@ class Schedule:
         return {name: value for name, value in remarks.items() if value}
 
     async def form(self, target: str) -> dict[str, Any]:
-        """Return what a job of a target can be given: its ``kind`` and its ``parameters``.
+        """Return the ``kind`` and the ``parameters`` of a target.
 
         Raises:
             FieldError: The target cannot be used.
@@ -484,11 +463,11 @@ class Schedule:
         return await asyncio.to_thread(self._checks.form, target)
 
     async def wait(self, run_id: str, *, timeout_s: float) -> None:
-        """Wait until a run has ended, at most so long."""
+        """Wait until a run has ended or the timeout expires."""
         await self._execution.wait(run_id, timeout_s=timeout_s)
 
     async def cancel(self, run_id: str, *, reason: str = "The run was canceled.") -> None:
-        """End a run with all that it started; harmless when it has ended."""
+        """Cancel a run and stop its processes; a finished run is unaffected."""
         await self._execution.cancel(run_id, reason)
 
 

@@ -7,7 +7,7 @@ from pydantic import BaseModel, ConfigDict, Field, SecretStr
 from vgd_kernel.model.times import Seconds, WholeSeconds
 
 KERNEL_START_S = 300
-"""Seconds that a kernel may take when nobody says; the usual 60 s are short for a shared disk."""
+"""Default startup timeout for kernels; the usual 60 s are short for a shared disk."""
 
 
 class ScheduleSettings(BaseModel):

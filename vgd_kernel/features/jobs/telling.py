@@ -12,21 +12,19 @@ from vgd_kernel.features.jobs.run_report import report_url
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 
 QUIET_S = 3600.0
-"""A job that goes on failing is told once, unless its runs are further apart than this: a job of
-every minute sends one mail in a night, a daily one each day."""
+"""Consecutive failures notify once, unless they are further apart than this: a job that runs every
+minute sends one email in a night, and a daily job one each day."""
 
 MOST_RESULTS = 20
-"""Results that the text of a notice names."""
+"""Maximum results in the text of a notification."""
 
 _HAPPENED = {"failure": "failed", "recovery": "recovered", "success": "succeeded"}
 
 
 def occasion(run: JobRun, before: JobRun | None) -> Occasion | None:
-    """Return whether a run is a failure to tell of, or a recovery; None when it is neither.
+    """Return ``failure`` or ``recovery`` if a finished run should be reported as one.
 
-    Args:
-        run: The run, ended.
-        before: The last run of the job before it that succeeded or failed.
+    ``before`` is the job's previous run that succeeded or failed.
     """
     failed_before = before is not None and before.state == "failed"
     if run.state == "succeeded":
@@ -43,7 +41,7 @@ def occasion(run: JobRun, before: JobRun | None) -> Occasion | None:
 
 
 def notices(job: Job, run: JobRun, before: JobRun | None) -> Iterable[Notice]:
-    """Return what is to be told of the end of a run; arguments as in `occasion`."""
+    """Return the notifications for a finished run; see `occasion` for the arguments."""
     succeeded: Occasion | None = "success" if run.state == "succeeded" else None
     occasions = [occasion(run, before), succeeded]
     return [
@@ -54,18 +52,18 @@ def notices(job: Job, run: JobRun, before: JobRun | None) -> Iterable[Notice]:
 
 
 def subject(notice: Notice, settings: ScheduleSettings | None = None) -> str:
-    """Return a notice as one line; in a hub, where names of jobs repeat, it says whose it is."""
+    """Return the subject line. On a hub, where job names repeat, it names the owner."""
     whose = f" of {notice.owner}" if notice.owner and settings and settings.space_name else ""
     return f"The job {notice.name}{whose} {_HAPPENED[notice.on]}"
 
 
 def link(notice: Notice, settings: ScheduleSettings) -> str:
-    """Return the address of the run's report; empty when nobody knows the server's."""
+    """Return the URL of the run's report; empty if the server's public URL is unknown."""
     return report_url(settings, notice.run.job, notice.run.id) if settings.public_url else ""
 
 
 def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
-    """Return a notice for people; the settings say where it comes from.
+    """Return the text of a notification.
 
     An email leaves out the error, which may quote code: its recipients are a report's readers.
     """

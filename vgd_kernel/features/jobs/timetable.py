@@ -1,4 +1,4 @@
-"""When a job is due by the clock: cron texts with time zones, intervals, single moments. Pure."""
+"""Computes due times from cron expressions with time zones, intervals and single dates. Pure."""
 
 from __future__ import annotations
 
@@ -23,18 +23,14 @@ _YEAR_9999 = 253_370_764_800
 
 
 class CronError(FlowError):
-    """A cron text or a time zone that cannot be read."""
+    """A cron expression or a time zone is invalid."""
 
 
 def next_due(job: Job, after: float) -> float | None:
-    """Return the next due time of a job after a moment; None when the clock never starts it again.
-
-    Args:
-        job: The job; whether it is paused does not matter.
-        after: Seconds since the epoch; the due time is later.
+    """Return a job's first due time after a timestamp, if any, even if the job is paused.
 
     Raises:
-        CronError: The text or the zone cannot be read.
+        CronError: The expression or the time zone is invalid.
     """
     match job.trigger:
         case CronTrigger(cron=cron, timezone=timezone):
@@ -49,13 +45,9 @@ def next_due(job: Job, after: float) -> float | None:
 
 
 def due_between(job: Job, first: float, last: float, *, most: int) -> list[float]:
-    """Return the earliest due times in a range with both ends, also before the job was created.
+    """Return up to ``most`` due times from ``first`` to ``last``, inclusive.
 
-    Args:
-        job: The job.
-        first: Seconds since the epoch.
-        last: Likewise. Due times are compared in whole seconds, as they are shown.
-        most: So many at most.
+    Times before the job's creation count. They are compared in whole seconds, as they are shown.
     """
     if isinstance(job.trigger, IntervalTrigger):
         every_s = job.trigger.every_s
@@ -117,13 +109,7 @@ def _zone_of(job: Job) -> tzinfo | None:
 
 
 def count_due(job: Job, begin: float, end: float) -> int:
-    """Return how often a job is due in a span of time; as `next_due`, but without a step for each.
-
-    Args:
-        job: The job.
-        begin: Seconds since the epoch.
-        end: Seconds since the epoch; not included.
-    """
+    """Count a job's due times in ``[begin, end)``, without iterating where possible."""
     if isinstance(job.trigger, IntervalTrigger):
         first, last = (
             max(1, math.ceil((moment - job.created) / job.trigger.every_s))
@@ -144,15 +130,10 @@ def count_due(job: Job, begin: float, end: float) -> int:
 
 
 def next_cron(cron: str, timezone: str, after: float) -> float | None:
-    """Return the next moment of a cron text; None when there is none within 50 years.
-
-    Args:
-        cron: See `vgd_kernel.model.cron`.
-        timezone: IANA name, as ``Europe/Berlin``.
-        after: Seconds since the epoch; the moment is later.
+    """Return the first match of a cron expression after a timestamp, if any within 50 years.
 
     Raises:
-        CronError: The text or the zone cannot be read.
+        CronError: The expression or the IANA time zone is invalid.
     """
     place = zone(timezone)
     try:

@@ -1,8 +1,7 @@
-"""Starts jobs when messages come on topics: by the REST API, or from an MQTT broker.
+"""The topic trigger: starts jobs on messages from the REST API or an MQTT broker.
 
-A broker keeps what comes while no server runs, and is told that a message has arrived when the runs
-that it starts are written down. When the server ends between the two, the message comes again, and
-the store knows it.
+The broker holds messages while no server runs, and a message is acknowledged once its runs are
+stored. If the server stops in between, the store recognizes the redelivered message.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ logger = logging.getLogger(__name__)
 
 
 class Topics:
-    """Hears messages for all jobs that wait for some."""
+    """Receives messages for all jobs with a topic trigger."""
 
     def __init__(
         self,
@@ -49,14 +48,10 @@ class Topics:
         broker: SecretStr | None,
         relay: SecretStr | None = None,
     ) -> None:
-        """Prepare; `refresh` connects.
+        """Store the arguments; `refresh` connects.
 
-        Args:
-            store: Where jobs are kept.
-            execution: Takes the runs.
-            connector: Makes the client of the broker.
-            broker: Its address, ``mqtt://USER:PASSWORD@HOST:1883``; None: there is none.
-            relay: Where a hub's service connects to the broker instead.
+        ``broker`` is a URL such as ``mqtt://USER:PASSWORD@HOST:1883``. On a hub, ``relay`` is the
+        URL at which the hub's service connects to the broker instead.
         """
         self._store = store
         self._execution = execution
@@ -86,7 +81,7 @@ class Topics:
             self._client.subscribe(MqttSubscription(topic, qos=1))
 
     async def close(self) -> None:
-        """Disconnect; the broker keeps what comes now."""
+        """Disconnect; the broker holds later messages."""
         if self._client is not None:
             await self._client.close()
         await asyncio.gather(*self._working, return_exceptions=True)
@@ -94,12 +89,10 @@ class Topics:
     async def happened(
         self, topic: str, value: Any, message: MqttMessage | None = None
     ) -> list[JobRun]:
-        """Run the jobs that wait for a message on a topic, and return the runs.
+        """Run the jobs whose filter matches a topic, and return the runs.
 
-        Args:
-            topic: Without wildcards.
-            value: What the message says.
-            message: It, when a broker sent it; one that came before starts nothing.
+        ``value`` is the payload. ``message`` identifies a broker's message; a duplicate starts
+        nothing.
         """
         jobs = await asyncio.to_thread(self._store[JobTable].of_kind, "topic")
         starting = [
@@ -140,9 +133,9 @@ class Topics:
             self._came.add_done_callback(lambda task: task.exception() or acknowledge())
 
     def received(self, message: MqttMessage) -> None:
-        """Begin to write down the runs that a message starts."""
+        """Start storing the runs that a message triggers."""
         if message.retain:
-            return  # the broker had kept it, and sends it at each connection
+            return  # the broker resends a retained message on every connection
         task = asyncio.get_running_loop().create_task(
             self.happened(message.topic, read_payload(message.payload), message)
         )
@@ -157,20 +150,18 @@ class Topics:
             logger.error("Could not start jobs for an MQTT message", exc_info=error)
 
     def connecting(self) -> None:
-        """Connect again; `disconnected` or `failed` said why."""
+        """Do nothing; `disconnected` or `failed` has logged the reason."""
 
     def connected(self, properties: Mapping[str, Any]) -> None:
-        """Subscribe to all that is wanted."""
+        """Subscribe to the topics of all jobs."""
         assert self._client is not None, "a client that tells is there"
         for topic in self._wanted:
             self._client.subscribe(MqttSubscription(topic, qos=1))
 
     def disconnected(self, reason: str) -> None:
-        """Say that no messages come."""
         logger.warning("Lost the connection to the jobs' MQTT broker: %s. Retrying.", reason)
 
     def failed(self, reason: str) -> None:
-        """Say that the broker cannot be reached."""
         logger.warning(
             "Cannot reach the jobs' MQTT broker: %s. Start it, or correct VGD_JOB_BROKER. "
             "Retrying.",
@@ -194,7 +185,7 @@ def broker_options(broker: SecretStr, identity: str) -> MqttOptions:
 
 
 def read_payload(payload: bytes) -> Any:
-    """Return what a message says: JSON, else text."""
+    """Parse a payload as JSON, or else decode it as text."""
     try:
         return json.loads(payload)
     except ValueError:

@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Write the code, and say what is left behind."""
+    """Write the code, and list everything that is not exported."""
     from vgd_kernel.features.jobs import exporting
 
     if arguments.engine != "argo" and (arguments.image or arguments.claim):
@@ -79,7 +79,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _fields(arguments: argparse.Namespace) -> dict[str, Any]:
-    """Return the fields of the job that is named, and over them those that options have set."""
+    """Return the fields of the ``--like`` job, overridden by explicit options."""
     blank = argparse.ArgumentParser()
     add_fields(blank)
     defaults = read_fields(blank.parse_args([]))

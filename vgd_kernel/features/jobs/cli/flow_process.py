@@ -1,12 +1,12 @@
 """The process that runs the flow of a job: ``python -m vgd_kernel.features.jobs.cli.flow_process``.
 
-When all nodes have started, every inject node that does not send by itself at the start is
-pressed. The run ends when nothing goes on any more, or after ``run_for_s`` seconds. Its results are
-what `vgd_kernel.result` and notebook nodes recorded, and the last value of each debug node with a
-name; an error that no catch node took makes it fail. So does a node that was left out or a source
-that could not start, after the rest of the flow has done its work.
+When all nodes have started, every inject node that does not inject on start is triggered. The run
+ends when the flow is idle, or after ``run_for_s`` seconds. Its results are what `vgd_kernel.result`
+and notebook nodes recorded, and the last value of each named debug node. An uncaught error fails
+the run. So does a node that was left out or a source that could not start, after the rest of the
+flow has finished.
 
-A run that is stopped delivers no more messages. Code that awaits is cancelled, other code gets a
+A stopped run delivers no more messages. Code that awaits is canceled, other code gets a
 `KeyboardInterrupt`, and both have `STOP_GRACE_S` for their ``finally`` blocks.
 """
 
@@ -53,10 +53,10 @@ FIRST = (
     {"id": "in", "type": "inject", "z": "tab", "wires": [["out"]]},
     {"id": "out", "type": "debug", "z": "tab", "wires": []},
 )
-"""The flow that `get_ready` runs."""
+"""The flow that `warm_up` runs."""
 
 PROGRESS_S = 0.25
-"""Progress is told at most so often: a node may change its status with every message."""
+"""Minimum time between progress reports: a node may change its status with every message."""
 
 BLOCKED_S = 0.3
 """An event loop that does not take a stop request within this time is blocked by a node."""
@@ -125,7 +125,7 @@ def _plan_retry(folder: Path, document: FlowDocument, history: HistoryWriter) ->
 
 
 class _Watcher:
-    """Writes what happens to the log, and keeps what counts at the end."""
+    """Logs a flow's events, and collects its failures and debug values."""
 
     def __init__(self, folder: Path) -> None:
         self.failures: dict[str, str] = {}  # the first of each node
@@ -235,7 +235,7 @@ async def _run(
 
 
 def _press(run: Run, document: FlowDocument, payload: Any, only: Collection[str] | None) -> None:
-    """Press all inject nodes at once: their messages have one id, so that steps know them.
+    """Trigger all inject nodes with the same message id, so that steps can join them.
 
     A payload also goes to the other nodes with a button that nothing else would start. A retry
     presses ``only`` those at which it starts.
@@ -267,9 +267,9 @@ async def _tell(run: Run, watcher: _Watcher, reports: Reports) -> None:
 
 
 async def get_ready() -> None:
-    """Run a flow of no consequence: what that loads and compiles need not be done for the task.
+    """Run a trivial flow, so that imports and compilation happen before the task arrives.
 
-    It has no services: those know the variables of the run, which come with the task.
+    It has no services, because those depend on the variables that come with the task.
     """
     read_settings(Path.cwd())
     run = await start(FlowDocument(FIRST), installed(), RunOptions())

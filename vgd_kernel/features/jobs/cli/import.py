@@ -29,7 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Write the flow and say what became of the notebook; 1 when the flow has findings."""
+    """Write the flow and list its nodes; return 1 if the flow has problems."""
     notebook: Path = arguments.notebook
     output: Path = arguments.output or notebook.with_suffix(".flow.json")
     if output.exists() and not arguments.force:

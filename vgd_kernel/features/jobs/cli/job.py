@@ -1,4 +1,4 @@
-"""``vgd job``: notebooks and flows that run by the clock, after each other, or on demand."""
+"""``vgd job``: notebooks and flows that run on a schedule, after each other, or on demand."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ _JOB = ("id", "name", "target", "when", "next", "last")
 _RUN = ("id", "state", "due", "took", "try", "cause", "error")
 
 FOLLOW_S = 1.0
-"""Wait between two looks at a log that grows."""
+"""Polling interval for ``logs --follow``."""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -115,7 +115,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Carry out one verb; 1 when a run that was waited for did not succeed."""
+    """Run a subcommand; return 1 if an awaited run did not succeed."""
     from vgd_kernel.features.jobs.client import job_target  # brings an HTTP client
 
     with server() as client:
@@ -197,7 +197,7 @@ def _approve(client: Client, job: dict[str, Any], arguments: argparse.Namespace)
 def _report(client: Client, arguments: argparse.Namespace) -> int:
     shared = client.shared_with_me() if arguments.space else []
     reports = (s for s in shared if (s["space"], s["kind"]) == (arguments.space, "report"))
-    # who has a report alone does not see its job
+    # a user who may only read the report cannot see its job
     ids = (s["name"] for s in reports if arguments.job in (s["name"], s["title"]))
     id = next(ids, None) or client.find_job(arguments.job)["id"]
     if not arguments.output:
@@ -276,7 +276,7 @@ def _print_log(client: Client, job: dict[str, Any], arguments: argparse.Namespac
         raise FlowError(f"Job {job['name']} has no runs yet. Run it first.")
     after = 0
     while True:
-        # looked at before the log: what it prints last is there when it has ended
+        # read the state before the log, so that the last lines of a finished run are not missed
         run = client.wait_run(job["id"], run_id, timeout_s=FOLLOW_S if arguments.follow else 0)
         while (part := client.run_log(job["id"], run_id, after=after))["text"]:
             if arguments.json:

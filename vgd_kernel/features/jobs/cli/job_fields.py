@@ -1,4 +1,4 @@
-"""What ``vgd job add`` takes, and the fields of a job that it makes of it."""
+"""The options of ``vgd job add``, and their conversion to job fields."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _TRIGGERS_OF = {
 
 
 def _some_of(words: tuple[str, ...]) -> Callable[[str], list[str]]:
-    """Return what reads a list of some words, with commas between them."""
+    """Return a parser for a comma-separated list of these words."""
 
     def read(text: str) -> list[str]:
         chosen = text.lower().replace(",", " ").split()
@@ -172,14 +172,7 @@ def read_parameters(texts: Iterable[str]) -> dict[str, Any]:
 def send_parameters(
     client: Client, target: str, texts: Iterable[str], send: Callable[[dict[str, Any]], Any]
 ) -> Any:
-    """Hand over values of parameters, and say what may be a slip.
-
-    Args:
-        client: The server, which knows what the target declares.
-        target: Notebook or flow.
-        texts: ``NAME=VALUE`` each.
-        send: Takes the values and returns the server's answer.
-    """
+    """Call ``send`` with the values of ``NAME=VALUE`` strings, and print any warnings."""
     texts = list(texts)
     values = read_parameters(texts)
     try:
@@ -187,7 +180,7 @@ def send_parameters(
     except ServerError as error:
         if error.status != BAD_REQUEST or not texts:
             raise
-        # 10115 is a number, and a text where the notebook has one
+        # 10115 parses as a number, but the notebook may declare a string
         kinds = {each["name"]: each["kind"] for each in client.job_form(target)["parameters"] or ()}
         typed = {name: text for name, _, text in (each.partition("=") for each in texts)}
         plain = {name: text for name, text in typed.items() if kinds.get(name) == "str"}
@@ -200,7 +193,7 @@ def send_parameters(
 
 
 def _notify(arguments: argparse.Namespace) -> list[dict[str, Any]]:
-    """Return who is told what; of several, the mails get the attachments."""
+    """Return the job's notifications; only emails get the attachments."""
     mails = [whom for whom in arguments.notify if whom.startswith("mailto:")]
     if (arguments.attach and not mails) or (arguments.notify_on and not arguments.notify):
         raise FlowError(

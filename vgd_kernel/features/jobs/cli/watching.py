@@ -13,18 +13,11 @@ if TYPE_CHECKING:
 
 
 LOOK_S = 0.5
-"""How often the server is asked how far a run is."""
+"""Polling interval for progress."""
 
 
 def watch_run(client: Client, job: str, run: str, *, timeout_s: float) -> dict[str, Any]:
-    """Wait until a run of a job has ended and return it; a bar shows how far it is.
-
-    Args:
-        client: Talks to the server of the job.
-        job: Id of the job.
-        run: Id of the run.
-        timeout_s: Longest wait in seconds; then the run is returned as it is.
-    """
+    """Wait for a run with a progress bar; after ``timeout_s``, return it unfinished."""
     deadline = time.monotonic() + timeout_s
     with Progress("run", unit="steps") as show:
         while True:

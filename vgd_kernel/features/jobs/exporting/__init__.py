@@ -1,8 +1,8 @@
-"""Workflows of notebooks as code for other engines: Apache Airflow and Argo Workflows.
+"""Exports notebook workflows as code for Apache Airflow and Argo Workflows.
 
-`reading` makes a `Workflow` of a flow, `airflow` and `argo` write it down. The code needs papermill
-and nothing of this package. What would change the work of a notebook is refused; all else that is
-left behind is named in a *note*, which also stands at the top of the code.
+`reader` turns a flow into a `Workflow`, and `airflow` and `argo` write it. The code needs only
+papermill. Anything that would change a notebook's work is refused. Anything else that is not
+exported is listed in a *note*, which also appears at the top of the code.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""A workflow as a DAG of Apache Airflow, with a task for each notebook.
+"""Writes a workflow as an Apache Airflow DAG, with a task for each notebook.
 
-Values stand in the bodies of the tasks and never in an operator's fields, which Airflow would
-render as Jinja templates.
+Values go in the bodies of the tasks and never in an operator's fields, which Airflow would render
+as Jinja templates.
 """
 
 from __future__ import annotations
@@ -50,14 +50,10 @@ _SCHEMA_TYPES = {
 
 
 def to_airflow(workflow: Workflow, today: date) -> Export:
-    """Return the Python file of a DAG.
-
-    Args:
-        workflow: What is written.
-        today: From when on a DAG that makes up for all missed runs does so.
+    """Return the Python file of a DAG; one that catches up on all runs starts ``today``.
 
     Raises:
-        FlowError: The cron text cannot be read, or Airflow would read it otherwise.
+        FlowError: The cron expression is invalid, or Airflow would interpret it differently.
     """
     plan, names = workflow.plan, step_names(workflow.steps, "_", _RESERVED)
     notes = all_notes(workflow, _notes(plan))

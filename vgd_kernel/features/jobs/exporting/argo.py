@@ -1,7 +1,7 @@
-"""A workflow as a WorkflowTemplate of Argo Workflows, and a CronWorkflow where it has a schedule.
+"""Writes a workflow as an Argo WorkflowTemplate, plus a CronWorkflow if it has a schedule.
 
-Argo fills in ``{{…}}`` wherever it stands, and Kubernetes ``$(…)`` in a pod's variables. So values
-travel as JSON in which these signs are escaped, by variables and never in the text of the script.
+Argo substitutes ``{{…}}`` everywhere, and Kubernetes ``$(…)`` in a pod's variables. So values are
+passed in variables, as JSON with these characters escaped, and never in the script.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ _INPUTS = {
     "notebook": None, "values": "{}", "from-workflow": "{}", "earlier": "{}", "from-results": "{}",
     "copy-to": "",
 }  # fmt: skip
-"""What the template of a notebook takes, with the defaults."""
+"""The inputs of the notebook template, with their defaults."""
 
 _HEADER = (
     "# A notebook workflow for Argo Workflows 3.7 or later, exported from VisualGridDev.\n# The "
@@ -88,7 +88,7 @@ def to_argo(workflow: Workflow, *, image: str = "", claim: str = "") -> Export:
 
 
 class _Dumper(yaml.SafeDumper):
-    """Writes as people do: scripts as blocks, and no anchors."""
+    """Writes readable YAML: scripts as blocks, and no anchors."""
 
     def ignore_aliases(self, data: Any) -> bool:
         return True
@@ -108,7 +108,7 @@ def _resource(kind: str, name: str, spec: Json) -> Json:
 
 
 def _json(value: Any) -> str:
-    """Return JSON in which nothing is filled in; both signs can stand only in its strings."""
+    """Return JSON with the substitution markers escaped; they occur only in its strings."""
     return (
         json.dumps(value, ensure_ascii=False).replace("{{", r"\u007b" * 2).replace("$", r"\u0024")
     )

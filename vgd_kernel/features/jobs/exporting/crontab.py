@@ -1,6 +1,6 @@
-"""Cron texts that Airflow (croniter) and Argo (robfig/cron) both read as we do. Pure.
+"""Rewrites cron expressions so that Airflow (croniter) and Argo (robfig/cron) agree with us.
 
-The text is written anew from what it means, since the three differ in what they accept: a range
+The expression is regenerated from its meaning, since the three differ in what they accept: a range
 over midnight, 7 for Sunday, a step from a single value.
 """
 
@@ -48,7 +48,7 @@ def portable_cron(text: str, *, node_red: bool = False) -> str:
 
 
 def interval_cron(every_s: float) -> str:
-    """Return the cron text that comes round in an interval, empty when there is none.
+    """Return the cron expression for an interval, or an empty string if there is none.
 
     >>> interval_cron(900), interval_cron(21600), interval_cron(420)
     ('*/15 * * * *', '0 */6 * * *', '')

@@ -1,4 +1,4 @@
-"""Which notebook of a flow waits for which, and what else stands in the flow. Pure."""
+"""Finds the dependencies between a flow's notebooks, and the nodes that are not exported."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from vgd_kernel.model.wiring import is_structural, links_of, wires_of
 Node = Mapping[str, Any]
 
 PASSAGES = frozenset({"junction", "link in", "link out"})
-"""Types that hand a message on as it is."""
+"""Node types that pass messages through unchanged."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +32,7 @@ class Order:
 
 
 def describe(node: Node) -> str:
-    """Return a node for people."""
+    """Return a node's type and name, for messages."""
     return f'the {node["type"]} node "{node.get("name") or node.get("label") or node["id"]}"'
 
 

@@ -1,4 +1,4 @@
-"""The plan of an exported workflow: when it runs, and what of a job no other engine takes."""
+"""The schedule and job settings of an exported workflow, and notes on unsupported ones."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _CARRIED = frozenset({
 
 
 def read_plan(fields: Mapping[str, Any]) -> JobPlan:
-    """Return the plan that fields of a job make; a cron text without a zone gets the local one.
+    """Parse job fields; a cron expression without a time zone gets the local one.
 
     Raises:
         FlowError: A field is unknown or wrong.

@@ -1,6 +1,6 @@
-"""The workflow of a flow, with each parameter filled as the notebook node would fill it.
+"""Reads a `Workflow` from a flow, filling each parameter as the notebook node would.
 
-That is: by its form, else by name from the payload, else from the results of earlier notebooks.
+Values come from the node's form, else by name from the payload, else from earlier results.
 """
 
 from __future__ import annotations
@@ -138,7 +138,7 @@ class _Reader:
         )
 
     def _notebook(self, node: Node, config: Notebook) -> dict[str, Any]:
-        """Return the notebook of a node, and note what works otherwise elsewhere."""
+        """Return the notebook of a node, and note what other engines do differently."""
         if not config.notebook or variable_in(config.notebook) or variable_in(config.output):
             raise ExportError(
                 f"{describe(node)} receives a path only at run time. Enter the paths of the "

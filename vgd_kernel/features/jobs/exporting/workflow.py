@@ -1,4 +1,4 @@
-"""A workflow of notebooks as no engine has it: what is read from a flow and written as code."""
+"""The engine-independent model of a notebook workflow, and helpers for the code writers."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class ExportError(FlowError):
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """What a step has recorded under a name."""
+    """A reference to a named result of a step."""
 
     step: str
     name: str
@@ -85,7 +85,7 @@ class Export:
 
 
 def identifier(title: str, separator: str, fallback: str) -> str:
-    """Return a title in small ASCII letters and digits, with a letter first.
+    """Return a title in lowercase ASCII letters and digits, starting with a letter.
 
     >>> identifier("Größe & Café", "_", "step"), identifier("2nd", "-", "step")
     ('grosse_cafe', 'step-2nd')

@@ -1,1 +1,1 @@
-"""Nodes that run notebooks."""
+"""The notebook, job, notify and send email nodes."""

@@ -1,8 +1,8 @@
-"""What the steps of a workflow (notebooks, jobs) have in common.
+"""Shared code of the workflow step nodes (notebook and job): joining inputs, and parameters.
 
-A message carries in ``steps`` what each step before recorded: node id to results. So a step gets a
-result of any of them by its name, and one to which several steps lead knows whether all have come:
-their messages have one id when they began with one, and the last key says from whom each comes.
+``msg.steps`` maps the node id of each earlier step to its results, so a step can get any of them by
+name. A step with several inputs waits for all of them: messages with a common origin share an id,
+and the last key of ``steps`` identifies the sender.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ Perform = Callable[[Message, dict[str, Any]], Awaitable[NotebookResult]]
 """Does the work of a step; gets the message and the values that are offered by name."""
 
 MOST_WAITING = 1000
-"""Messages of which some steps are missing; the oldest is given up (a branch may have failed)."""
+"""Maximum incomplete joins; the oldest is dropped, since a branch may have failed."""
 
 
 def handler(ctx: Context, perform: Perform) -> Receive:
-    """Return the handler of a step: it waits for the steps before, works, hands on its results."""
+    """Return a step's handler, which joins its inputs, runs the step and sends the results."""
     last = _memory_of(ctx)
     gathering = _Gathering(ctx, last)
     turn = asyncio.Lock()
@@ -68,7 +68,7 @@ def _memory_of(ctx: Context) -> StepMemory:
 
 
 class _Gathering:
-    """Puts the messages of several steps together."""
+    """Joins the messages of several upstream steps."""
 
     def __init__(self, ctx: Context, last: StepMemory) -> None:
         self._last = last
@@ -77,7 +77,7 @@ class _Gathering:
         self._waiting: dict[str, dict[str, Message]] = {}
 
     def take(self, msg: Message) -> Message | None:
-        """Return the message that is worked on, with ``steps``; None while some have not come."""
+        """Return the joined message with ``steps``, or None while inputs are missing."""
         steps = msg.get("steps")
         steps = dict(steps) if isinstance(steps, dict) else {}
         source, before = next(reversed(steps), ""), self._ctx.steps_before
@@ -105,7 +105,7 @@ class _Gathering:
 
 
 def _merged(msgs: list[Message]) -> Message:
-    """Return one message of several; steps and payloads are put together."""
+    """Merge messages, combining their steps and payloads."""
     merged: Message = {}
     for msg in msgs:
         for key in ("steps", "payload"):

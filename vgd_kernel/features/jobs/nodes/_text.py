@@ -45,7 +45,7 @@ def _number(value: float) -> str:
 
 
 def as_text(value: Any) -> str:
-    """Return a value as a person would read it: a table as its first rows, an object as JSON."""
+    """Return a value as readable text: a table as its first rows, an object as JSON."""
     if hasattr(value, "to_string") and hasattr(value, "head"):
         more = f"\n… {len(value):,} rows in total" if len(value) > TABLE_ROWS else ""
         is_labeled = any(value.index.names)

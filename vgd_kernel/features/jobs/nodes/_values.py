@@ -69,7 +69,7 @@ def _row(name: str, value: Any) -> dict[str, Any]:
 
 
 def compile_values(ctx: Context, rows: Iterable[Value]) -> Callable[[Message], dict[str, Any]]:
-    """Return what gives the values of a message; one that is not there is left out."""
+    """Return a function that evaluates the rows for a message, omitting missing values."""
     compiled = [(row.p, compile_input(row.v, row.vt, ctx)) for row in rows if row.p]
 
     def values(msg: Message) -> dict[str, Any]:

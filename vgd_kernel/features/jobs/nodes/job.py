@@ -1,4 +1,4 @@
-"""The job node: has the server run one of its jobs for every message."""
+"""The job node: runs one of the server's jobs for every message."""
 
 from __future__ import annotations
 
@@ -46,7 +46,6 @@ class Job(Node):
     parameters: Values = Field(default=[], title="Parameters")
 
     def start(self, ctx: Context) -> Receive:
-        """Ask for the way to the server's jobs."""
         starter = ctx.service(JobStarter)  # type: ignore[type-abstract]  # asked for by protocol
         values = compile_values(ctx, self.parameters)
 

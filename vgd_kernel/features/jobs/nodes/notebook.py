@@ -101,7 +101,6 @@ class Notebook(Node):
         return replace(super().reach(), write=[self.output] if self.output else [])
 
     def start(self, ctx: Context) -> Receive:
-        """Ask for the runner of notebooks."""
         runner = ctx.service(NotebookRunner)  # type: ignore[type-abstract]  # asked for by protocol
         values = compile_values(ctx, self.parameters)
         locate = folder_of(ctx.service).locate

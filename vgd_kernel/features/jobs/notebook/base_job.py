@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     import plotly.graph_objects as go
 
 SHOWN_RUNS = 5
-"""Runs that a job shows of itself, the newest."""
+"""Number of recent runs in a job's cell output."""
 
 
 class BaseJob:
@@ -174,7 +174,6 @@ class BaseJob:
         self._server().remove_job(self.id)
 
     def __repr__(self) -> str:
-        """Say target, schedule and next run."""
         status = self.status()
         target = status["target"] + (" (missing)" if status.get("problem") else "")
         return (
@@ -206,7 +205,7 @@ class BaseJob:
 
 
 def _moment(epoch_s: float | None) -> str:
-    """Return a time of the server for people, in UTC; ``never`` for none."""
+    """Format a timestamp in UTC, or return ``never`` for None."""
     return "never" if epoch_s is None else utc_text(epoch_s)
 
 

@@ -1,4 +1,4 @@
-"""What the canvas in a notebook asks in order to schedule its flow."""
+"""Canvas requests for scheduling a notebook's flow."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def attach(desk: Desk) -> None:
-    """Add the questions ``hosting.file`` and ``hosting.schedule``."""
+    """Register the requests ``hosting.file`` and ``hosting.schedule``."""
 
     def file() -> str:
         """Save the flow as a job can run it; return its path as the server names it."""

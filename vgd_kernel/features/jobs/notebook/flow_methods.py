@@ -1,4 +1,4 @@
-"""What a flow gains from jobs: schedules, and code for Apache Airflow and Argo Workflows."""
+"""`Flow` methods for scheduling, and for export to Apache Airflow and Argo Workflows."""
 
 from __future__ import annotations
 

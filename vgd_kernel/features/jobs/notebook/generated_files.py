@@ -34,7 +34,6 @@ class GeneratedFiles:
     """The files that a flow may be written to; each includes its `scheduled_file`."""
 
     def __init__(self, folder: Path, name: str, entries: Sequence[Json]) -> None:
-        """Take the folder, the name and the entries of the flow."""
         self._stem = folder / name
         self._name = name
         self._tabs = _tabs(entries)
@@ -95,12 +94,12 @@ class GeneratedFiles:
         yield from (Path(f"{self._stem}-{number}{_SUFFIX}") for number in count(2))
 
     def _wrote(self, file: Path, receipt: Json) -> bool:
-        """Tell whether this notebook or script wrote a file, and nobody has changed it since."""
+        """Return whether this notebook or script wrote a file that is still unchanged."""
         expected = {"source": self._source, "flow": self._name, "contents": _contents(file)}
         return all(receipt.get(key) == value for key, value in expected.items())
 
     def _may_update(self, file: Path, receipt: Json, *, is_named: bool) -> bool:
-        """Tell whether the file of a job with this flow's job name is this flow's."""
+        """Return whether the file of a job with the same name belongs to this flow."""
         if receipt:
             source = str(receipt.get("source", ""))
             return is_named or source == self._source or not Path(source).is_file()

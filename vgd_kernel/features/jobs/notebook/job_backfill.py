@@ -24,7 +24,6 @@ class Backfill:
     """
 
     def __init__(self, server: Callable[[], Client], job: str, answer: Mapping[str, Any]) -> None:
-        """Wrap the server's response to a backfill request."""
         self._server, self._job = server, job
         self.id: str = (answer["backfill"] or {}).get("id", "")
         self.times: list[dict[str, str]] = answer["times"]
@@ -44,7 +43,6 @@ class Backfill:
         return self._server().cancel_backfill(self._job, self.id) if self.id else self.status()
 
     def __repr__(self) -> str:
-        """Say the range and the progress."""
         status = self.status()
         return f"<Backfill {self._range()}: {status['state']}, {self._progress(status)}>"
 

@@ -17,13 +17,7 @@ ROW_PX = 130
 
 
 def draw(name: str, runs: Sequence[Run], results: Sequence[str] = ()) -> go.Figure:
-    """Return a figure: a line per result that is a number, below them how long the runs took.
-
-    Args:
-        name: Of the job.
-        runs: Its runs; those that have not ended are left out.
-        results: Names of the results; all that are numbers when there are none.
-    """
+    """Plot the named (or all numeric) results and the duration of a job's finished runs."""
     import plotly.graph_objects as go
     from plotly.subplots import make_subplots
 
@@ -59,7 +53,7 @@ def _times(runs: Sequence[Run]) -> list[datetime]:
 
 
 def _about(runs: Sequence[Run]) -> list[str]:
-    """Return what stands beside a mark: the parameters that tell runs apart."""
+    """Return the hover text of each run: its parameters, or its cause."""
     return [
         ", ".join(f"{key} = {value}" for key, value in run["parameters"].items()) or run["cause"]
         for run in runs

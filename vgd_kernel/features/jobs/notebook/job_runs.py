@@ -1,4 +1,4 @@
-"""Runs of a job as tables, and two of them side by side."""
+"""Shows the runs of a job as tables, comparisons and Plotly figures."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Run = Mapping[str, Any]
 """A run as the server describes it, see `vgd_kernel.features.jobs.model.JobRun`."""
 
 FIRST = ("id", "state", "cause", "scheduled", "started", "duration_s", "error")
-"""Columns that a person looks for, in their order; the others follow."""
+"""The leading columns of the table of runs."""
 
 
 class ShownRun(dict[str, Any]):
@@ -61,7 +61,7 @@ def duration_of(run: Run) -> float | None:
 
 
 def comparison(before: Run, after: Run) -> pd.DataFrame:
-    """Return what two runs got and gave: a row per value, and whether it changed.
+    """Compare the parameters and results of two runs, with a row per value.
 
     The index has what a value is (``run``, ``parameter``, ``result``) and its name; the columns are
     ``before``, ``after``, ``changed`` and, for numbers, their ``difference``.
@@ -92,5 +92,4 @@ def _values(run: Run) -> Iterator[tuple[tuple[str, str], Any]]:
 
 
 def is_number(value: Any) -> TypeGuard[float]:
-    """Tell whether a value can be drawn and subtracted."""
     return isinstance(value, (int, float)) and not isinstance(value, bool)

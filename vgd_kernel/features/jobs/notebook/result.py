@@ -1,4 +1,4 @@
-"""Results and files of a notebook or a flow: what outlives its run."""
+"""``vgd.result`` and ``vgd.output``: store values and files with the current run."""
 
 from __future__ import annotations
 

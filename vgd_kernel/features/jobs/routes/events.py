@@ -1,4 +1,4 @@
-"""Messages that start jobs."""
+"""The REST route for events that trigger jobs by topic."""
 
 from __future__ import annotations
 

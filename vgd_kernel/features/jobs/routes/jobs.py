@@ -1,4 +1,4 @@
-"""Jobs: notebooks and flows that run by the clock, after something happened, or on demand."""
+"""REST routes that create, change, pause, approve and delete jobs."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from vgd_kernel.services.confinement.grants import Grants
 
 
 class JobFields(Body):
-    """Fields of a job; the schedule checks them, so that every surface is told the same."""
+    """Fields of a job. The scheduler validates them, so every client gets the same errors."""
 
     model_config = ConfigDict(extra="allow")
 
@@ -49,7 +49,7 @@ class FormHandler(VGDHandler):
 
     @allowed("jobs:read", share="form")
     async def get(self) -> None:
-        """Return what a job of a file can be given."""
+        """Return the kind and parameters of a target."""
         target = self.get_query_argument("target", "")
         platform = await self.platform()
         self.answer(await platform[Schedule].form(self.own_path(target, platform.root)))
@@ -60,7 +60,7 @@ class CheckHandler(VGDHandler):
 
     @allowed("jobs:read", share="form")
     async def post(self) -> None:
-        """Tell what is wrong with a job that is being written, and when it would run."""
+        """Validate an unsaved job, and return when it would run."""
         fields = await _fields(self)
         told = await (await self.platform())[Schedule].preview(fields)
         problems = [{"field": field, "text": text} for field, text in told.problems]
@@ -85,7 +85,7 @@ class JobHandler(VGDHandler):
 
     @allowed("jobs:change")
     async def delete(self, id: str) -> None:
-        """Cancel what runs of a job and forget it."""
+        """Cancel a job's runs and delete it."""
         platform = await self.platform()
         await platform[Schedule].remove(id)
         await asyncio.to_thread(platform[JobSandboxes].forget, id)
@@ -102,7 +102,7 @@ async def _fields(handler: VGDHandler) -> dict[str, Any]:
 
 
 async def _changed(schedule: Schedule, id: str) -> dict[str, Any]:
-    """Return a job after a change, with what may be a slip."""
+    """Return a changed job with its warnings."""
     return {**await schedule.describe(id), **await schedule.remarks(id)}
 
 
@@ -201,7 +201,7 @@ class JobWatch(StoredWatch):
 
 
 def _unusual(job: Facts | None) -> Facts | None:
-    """Return what was said of a job that is added or removed, without the defaults."""
+    """Return the fields of a job that differ from the defaults."""
     usual = JobPlan(target="?").model_dump(mode="json")
     return job and {name: value for name, value in job.items() if value != usual.get(name)}
 

@@ -22,7 +22,7 @@ class MailHandler(VGDHandler):
 
     @allowed("jobs:change")
     async def post(self) -> None:
-        """Send an email, as whoever may add a job can have its notifications do."""
+        """Send an email. A user who may add jobs can already do so with notifications."""
         mail = self.body(_Body).to_mail()
         settings = (await self.platform()).settings[ScheduleSettings]
         rejections = await asyncio.to_thread(send_mail, settings, mail)

@@ -1,4 +1,4 @@
-"""The page at the address of a report: a bar that says whose and how old it is, then the report."""
+"""The HTML page of a job's report: a header with its owner, time and downloads, and the report."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from tornado.template import Template
 from vgd_kernel.features.jobs.model import Job, JobRun, utc_text
 
 POLICY = "sandbox allow-scripts allow-downloads allow-popups"
-"""A report has scripts of its author. So it gets an origin of its own, without anybody's log-in."""
+"""A report may contain its author's scripts, so it gets its own origin without any login."""
 
 EARLIER = 12
-"""Other runs that the page offers."""
+"""Number of other runs that the page links to."""
 
 _STYLE = """
   :root { color-scheme: light dark }
@@ -68,15 +68,15 @@ _NOTHING = Template(_HEAD + "<main><h1>{{ title }}</h1><p>{{ text }}</p></main>"
 def report_page(
     job: Job, run: JobRun, page: bytes, *, files: Iterable[str], runs: Sequence[JobRun], error: str
 ) -> bytes:
-    """Return the page. Its links are queries alone, so they hold at every address that it has.
+    """Render the page. Its links are only query strings, so they work at any URL.
 
     Args:
-        job: Whose report it is.
-        run: That made it.
+        job: The job.
+        run: The run that produced the report.
         page: The report.
-        files: Names of what can be downloaded.
-        runs: All of the job, newest first.
-        error: What the reader is told of why the run failed.
+        files: Names of the downloads.
+        runs: All runs of the job, newest first.
+        error: The reason for a failure, if the reader may see it.
     """
     others = [each for each in runs if each.state == "succeeded" and each.id != run.id]
     last = next((each for each in runs if each.state in ("succeeded", "failed")), run)

@@ -1,4 +1,4 @@
-"""The report of a job: a page for people, and its files."""
+"""The REST route for a job's report, as a page, a PDF or its files."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from vgd_kernel.model.errors import VgdError
 FORMATS = ("page", "html", "pdf", "link")
 
 MOST_BYTES = 100_000_000
-"""Of one file of a report; each server on its way holds it in memory."""
+"""Limit for one file of a report; every server that forwards it holds it in memory."""
 
 
 class ReportHandler(VGDHandler):
@@ -60,7 +60,7 @@ class ReportHandler(VGDHandler):
             self._download(f"{file_stem(job.name)}.{form}", content)
 
     def _addresses(self) -> ScheduleSettings:
-        """Return the settings; where they name no address, with the one that was asked."""
+        """Return the settings, with the request's URL if no public URL is set."""
         settings: ScheduleSettings = self.settings["vgd_settings"]()[ScheduleSettings]
         if settings.public_url or settings.space_name:
             return settings
@@ -76,21 +76,21 @@ class ReportHandler(VGDHandler):
         self.finish(content)
 
     def set_default_headers(self) -> None:
-        """Answer with JSON unless something else is said."""
+        """Default to JSON."""
         super().set_default_headers()
         self.set_header("Content-Type", "application/json")
 
     def finish(self, *args: Any, **kwargs: Any) -> Any:
-        """Keep the type of the answer, also of one that another server gave."""
+        """Preserve the content type, also of a forwarded response."""
         return super().finish(*args, set_content_type=self._headers["Content-Type"], **kwargs)
 
     def get_login_url(self) -> str:
-        """Send a person who followed a link to the log-in; programs are refused."""
+        """Redirect browsers to the login page; other clients are refused."""
         is_browser = "text/html" in self.request.headers.get("Accept", "")
         return str(JupyterHandler.get_login_url(self) if is_browser else super().get_login_url())
 
     def write_error(self, status_code: int, **kwargs: Any) -> None:
-        """Tell who opens the page in a page."""
+        """Show errors as HTML when the page was requested."""
         error = (kwargs.get("exc_info") or (None, None))[1]
         if isinstance(error, VgdError) and self._format() == "page":
             self.set_header("Content-Type", "text/html; charset=utf-8")

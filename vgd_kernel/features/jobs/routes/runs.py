@@ -1,4 +1,4 @@
-"""Runs of jobs."""
+"""REST routes for the runs, logs and backfills of jobs, and for the calendar."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.model.trace_context import TraceContext
 
 MOST_DAYS = 370
-"""Moments in one question: the days of a year, and some."""
+"""Maximum timestamps in one request: a little more than a year of days."""
 
 LAST = 1e11
 """The year 5138."""
 
 
 class RunBody(Body):
-    """A run that is asked for."""
+    """A request to run a job."""
 
     parameters: dict[str, Any] = Field(default_factory=dict)
     resume: str = ""
@@ -84,7 +84,7 @@ class CancelHandler(VGDHandler):
 
     @allowed("jobs:run", share="job")
     async def post(self, id: str, run: str) -> None:
-        """End a run and return it; one that has ended stays as it is."""
+        """Cancel a run and return it; a finished run is unaffected."""
         schedule = (await self.platform())[Schedule]
         await schedule.run(id, run)
         await schedule.cancel(run, reason=f"cancelled by {self.user}")
@@ -169,7 +169,7 @@ class ComingHandler(VGDHandler):
 
     @allowed("jobs:read")
     async def get(self) -> None:
-        """Return the runs that the clock will start in a span of time."""
+        """Return the scheduled runs in a time range."""
         begin = self.query_number("from", 0)
         end = self.query_number("to", 0)
         found = await (await self.platform())[Schedule].calendar.coming(begin, end)

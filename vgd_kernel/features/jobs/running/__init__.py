@@ -1,9 +1,9 @@
-"""What a run of a job does: notebooks by papermill, flows by the engine.
+"""Executes one run of a job: notebooks with papermill, flows with the engine.
 
-Every run has a process and a folder of its own (`folder`). The process gets its task as a line of
-JSON and tells its progress and its results in lines of JSON (`reports`); what it prints goes to
-the run's log. When its standard input closes, because the run is stopped or the process that
-started it is gone, it interrupts the user's code and then ends itself with all that it started.
+Every run has its own process and `folder`. The process reads its task as a line of JSON and writes
+its progress and results as lines of JSON (`child`); what it prints goes to the run's log. When its
+standard input closes, because the run is stopped or its parent is gone, it interrupts the user's
+code and then exits with all of its descendants.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ if TYPE_CHECKING:  # notebooks that record a result import this package
     from vgd_kernel.model.placement import Placement
 
 Tell = Callable[["Progress"], None]
-"""Takes how far a run has come."""
+"""Receives the progress of a run."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What came of a run that succeeded.
+    """The outcome of a successful run.
 
     Attributes:
         output: The executed copy of a notebook; None for a flow.
@@ -79,7 +79,7 @@ class JobRunner(Protocol):
         """
 
     def expect(self, targets: Sequence[Path]) -> None:
-        """Get ready for runs of these targets, which will begin within seconds."""
+        """Prestart processes for these targets, which will run within seconds."""
 
     async def close(self) -> None:
-        """End what is ready for runs that have not begun."""
+        """Stop the prestarted processes."""

@@ -1,7 +1,7 @@
-"""Runs of notebooks by what went into them: code, canvas changes, kernel, parameters, files.
+"""Caches notebook runs by their inputs: code, canvas changes, kernel, parameters and files.
 
-What was printed into a notebook, its texts and the time of its file do not count. The list lies in
-``runs/cache`` beside the notebook, a small file per run; without its executed copy a run is none.
+Outputs, Markdown cells and the file's timestamp do not count. The cache is in ``runs/cache`` next
+to the notebook, one small file per run. An entry is invalid without its executed copy.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from vgd_kernel.system.live_files import file_digest, is_side_file
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
 MOST_KEPT = 1000
-"""Runs that are remembered for the notebooks of a folder, the newest."""
+"""Maximum cached runs per folder."""
 
 _DATING_NODES = re.compile(r"""write table|WriteTable|\breport\\?["']|\bReport\(""")
 """The node types that fill in `DATE_PLACEHOLDER`; without one, that text is part of an f-string."""
@@ -53,14 +53,13 @@ class Found:
 
 
 class Cache:
-    """The runs of the notebooks of one folder."""
+    """The cached runs of the notebooks in one folder."""
 
     def __init__(self, folder: Path) -> None:
-        """Point at it; nothing is read yet."""
         self._folder = folder / RUNS / "cache"
 
     def find(self, key: str, since: float) -> Found | None:
-        """Return the newest run with a key that was begun since a moment, None when none was."""
+        """Return the cached run for a key, if it started at ``since`` or later."""
         try:
             kept = json.loads((self._folder / f"{key}.json").read_text(encoding="utf-8"))
             found = Found(Path(kept["output"]), kept["results"], kept["begun"], kept["duration_s"])
@@ -121,13 +120,13 @@ def key_of(
 
 
 def reads_due_time(notebook: Path) -> bool:
-    """Tell whether a notebook or its `local_code` names the due time's variable or dates a file."""
+    """Return whether a notebook or its `local_code` uses the due time or dates a file."""
     text = _all_code(notebook)
     return DUE_TIME_VARIABLE in text or _dates_files(text)
 
 
 def dates_files(target: Path) -> bool:
-    """Tell whether a notebook or flow seems to have a node that puts the date in a file's name."""
+    """Return whether a notebook or flow seems to have a node that dates a file's name."""
     is_notebook = target.suffix == ".ipynb"
     return _dates_files(_all_code(target) if is_notebook else target.read_text(encoding="utf-8"))
 
@@ -149,7 +148,7 @@ def _sources(notebook: Path, data: Mapping[str, Any]) -> list[str]:
 
 
 def canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
-    """Return all that may say what was drawn on a notebook's canvases."""
+    """Return the canvas changes of a notebook, from every place that may store them."""
     outputs = [output for cell in data["cells"] for output in cell.get("outputs", ())]
     flows = [output.get("data", {}).get(_FLOW_MIME, {}) for output in outputs]
     changes = list(data["metadata"].get("vgd", {}).get("canvases", {}).values())
@@ -159,9 +158,6 @@ def canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
         file.read_text("utf-8", "replace") for file in sorted(notebook.parent.glob("*.canvas.json"))
     ]
     return [*changes, notebook.name, *files] if files else changes
-
-
-# The code that a notebook uses from its folder, found without running it.
 
 
 def local_code(notebook: Path, sources: list[str]) -> dict[str, str]:

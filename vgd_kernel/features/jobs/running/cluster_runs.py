@@ -1,4 +1,4 @@
-"""Has workers of the Dask cluster carry runs out, chosen by labels and resources."""
+"""Runs jobs on Dask workers that are chosen by labels and resources."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ logger = logging.getLogger(__name__)
 
 
 class ClusterRuns:
-    """The near end of such runs."""
+    """The server's side of runs on workers."""
 
     def __init__(
         self,
@@ -41,7 +41,7 @@ class ClusterRuns:
         environment: Mapping[str, str] | None = None,
         labeled: Callable[[WorkerCard], WorkerCard] = lambda card: card,
     ) -> None:
-        """Prepare; nothing is asked of the cluster before the first run.
+        """Store the arguments; the cluster is not contacted before the first run.
 
         Args:
             scheduler: Starts the cluster when it is not there, and returns its address.
@@ -60,10 +60,10 @@ class ClusterRuns:
     async def carry_out(
         self, order: Order, placement: Placement, progress: Tell, own: JobEnvironment | None = None
     ) -> dict[str, Any]:
-        """Have an order carried out, and return the results; what it left lies in its folder.
+        """Run an order on a worker, put its files in the run's folder, and return the results.
 
         Raises:
-            TargetError: What the run failed of.
+            TargetError: The run failed.
             PlatformError: No worker has the labels, or the cluster lost the run.
         """
         import cloudpickle  # type: ignore[import-untyped]  # it has no types
@@ -105,7 +105,7 @@ class ClusterRuns:
 def _choose_workers(
     client: Any, order: Order, placement: Placement, labeled: Callable[[WorkerCard], WorkerCard]
 ) -> list[str]:
-    """Return the current workers for a run when older ones would also do; else none: any.
+    """Return the names of the eligible workers, or an empty list if any will do.
 
     Raises:
         TargetError: There are only older ones, and they cannot run it correctly.

@@ -34,7 +34,6 @@ class JobEnvironment:
     """The server's side, for one run."""
 
     def __init__(self, cache: Cache, entries: Entries, progress: Tell, has_consent: bool) -> None:
-        """Take the flow, and whether its job may install packages."""
         self._cache, self._entries, self._progress = cache, entries, progress
         self._local, self._has_consent = LocalEnvironments(cache), has_consent
 

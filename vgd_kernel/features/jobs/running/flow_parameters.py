@@ -1,10 +1,10 @@
-"""Parameters of a flow: the environment values of its tabs, and how it is started.
+"""The parameters of a flow: the environment variables of its tabs, and two built-in ones.
 
-What a tab declares in its environment (Node-RED's own place for it, with types and defaults) is a
-parameter; nodes read it as ``${NAME}`` or ``env.get("NAME")``. Besides these there are:
+Each variable that a tab declares (as in Node-RED, with a type and a default) is a parameter. Nodes
+read it as ``${NAME}`` or ``env.get("NAME")``. Every flow also has:
 
 - ``payload``: what the inject nodes send in place of their own payload;
-- ``run_for_s``: the seconds that the flow runs; 0: until nothing goes on any more.
+- ``run_for_s``: the duration of the run in seconds; 0 runs until idle.
 """
 
 from __future__ import annotations

@@ -27,11 +27,11 @@ RETRY_VARIABLE = "VGD_RETRY_OF"
 
 
 NOTEBOOK_VARIABLE = "VGD_NOTEBOOK"
-"""Environment variable that tells a kernel the absolute path of the notebook that it executes."""
+"""Environment variable with the absolute path of the notebook that a kernel runs."""
 
 
 KERNEL_START_VARIABLE = "VGD_KERNEL_START_S"
-"""Environment variable that tells the processes of runs how long a kernel may take to start."""
+"""Environment variable with the startup timeout for kernels."""
 
 
 def new_folder(target: Path) -> Path:

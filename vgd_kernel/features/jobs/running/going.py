@@ -1,4 +1,4 @@
-"""A run while it goes on, for who measures it and may end it."""
+"""The state of a running job, for measuring and killing its process."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from vgd_kernel.system.process import end_tree
 
 @dataclass(slots=True, eq=False)
 class Going:
-    """One try of a run.
+    """One attempt of a run.
 
     Attributes:
-        run: Its id.
-        began_s: By the monotonic clock.
-        ended_s: Likewise; None while it goes on.
-        pid: Of its process; 0 while it has none on this machine.
-        cpu_s: Of that process and its children, when it gave its answer.
-        reason: Why it was ended from outside; it fails with this text.
+        run: The run's id.
+        began_s: Start time on the monotonic clock.
+        ended_s: End time; None while it runs.
+        pid: Its process; 0 while it has none on this machine.
+        cpu_s: CPU time of that process and its children when it reported its outcome.
+        reason: Why it was killed; the run fails with this message.
     """
 
     run: str
@@ -30,14 +30,14 @@ class Going:
     reason: str = ""
 
     def answered(self) -> None:
-        """Take the last measure of the process: a short run ends before anybody has looked."""
+        """Record the final CPU time, since a short run ends before it is ever sampled."""
         import psutil  # type: ignore[import-untyped]  # it has no types
 
         with contextlib.suppress(psutil.Error):
             self.cpu_s = sum(psutil.Process(self.pid).cpu_times()[:4])
 
     def end(self, reason: str) -> None:
-        """Kill its process with all that it started, so that the run fails; it blocks."""
+        """Kill its process tree, so that the run fails. Blocks."""
         if self.pid and self.ended_s is None:
             self.reason = reason
             end_tree(self.pid)

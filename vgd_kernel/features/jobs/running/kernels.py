@@ -1,4 +1,4 @@
-"""Whether the kernel that a notebook asks for is there."""
+"""Finds the kernel for a notebook, and checks that it is installed."""
 
 from __future__ import annotations
 
@@ -9,15 +9,7 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 
 
 def kernel_of(notebook: Path, chosen: str = "") -> str:
-    """Return the name of the kernel that runs a notebook.
-
-    Args:
-        notebook: The notebook.
-        chosen: The one that the job names; empty: the notebook does.
-
-    Raises:
-        TargetError: Neither says.
-    """
+    """Return the ``chosen`` kernel or the notebook's; raise `TargetError` if there is none."""
     name = chosen or read_notebook(notebook)["metadata"].get("kernelspec", {}).get("name")
     if name:
         return str(name)
@@ -43,7 +35,7 @@ def check_kernel(notebook: Path, chosen: str = "") -> None:
 
 
 def missing_kernel(notebook: Path, name: str, chosen: str = "") -> str:
-    """Return what is wrong with a notebook whose kernel is not there, for people."""
+    """Return the error message for a kernel that is not installed."""
     who = f"the job of {notebook.name}" if chosen else notebook.name
     return (
         f"{who} requires the kernel {name!r}, which is not installed. Installed kernels: "
@@ -52,7 +44,7 @@ def missing_kernel(notebook: Path, name: str, chosen: str = "") -> str:
 
 
 def installed_kernels() -> str:
-    """Return the names of the kernels of this machine, for people."""
+    """Return the names of this machine's kernels, separated by commas."""
     from jupyter_client.kernelspec import KernelSpecManager
 
     return ", ".join(sorted(KernelSpecManager().find_kernel_specs())) or "none"

@@ -1,4 +1,4 @@
-"""Keeps a worker that lacks a package from running a job's flow with built-in types instead."""
+"""Pins a flow's node types, so that a worker without a package does not use built-in ones."""
 
 from __future__ import annotations
 

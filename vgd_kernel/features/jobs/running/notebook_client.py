@@ -95,7 +95,6 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
     reports: Reports
 
     def __init__(self, nb_man: Any, **options: Any) -> None:
-        """Take papermill's arguments."""
         super().__init__(nb_man, **options)
         self._budget = OutputBudget()
         self._is_in_cell = False
@@ -164,7 +163,7 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
         return output
 
     def _is_captured(self, msg: dict[str, Any]) -> bool:
-        """Tell whether a message is for an Output widget instead of the cell."""
+        """Return whether a message is for an Output widget instead of the cell."""
         return bool(self.output_hook_stack[msg["parent_header"].get("msg_id")])
 
 

@@ -28,9 +28,9 @@ _COLOURS = re.compile(r"\x1b\[[\d;]*m")
 _ARROW = re.compile(r"^-+> (\d+) (.*)$", re.MULTILINE)
 """How IPython marks the line of each frame; that of the cell comes first."""
 _NO_PYTHON = re.compile(r" \(\d+\.py, line (\d+)\)$")
-"""Where a cell is no Python, behind the reason; its file has a number that nobody knows."""
+"""The location at the end of a syntax error; its numbered file name means nothing to users."""
 _DIED = "Kernel died before replying"
-"""What jupyter_client says; it has no type of error for it."""
+"""The message of jupyter_client, which has no exception class for this error."""
 _REFUSAL = re.compile(r"(?i)permission|not permitted|connect|resol|ModuleNotFound|unable to open")
 _IN_SANDBOX = (
     " The notebook ran in the flow's sandbox. The sandbox blocks network access, subprocesses, "
@@ -181,7 +181,7 @@ def _raise_for_errors(executed: Any, output: str) -> None:
 
 
 def _line(error: Any) -> str:
-    """Return where in its cell an error came up, for people; without a line for other languages."""
+    """Return the location of an error in its cell; other languages get no line number."""
     if found := _ARROW.search(_COLOURS.sub("", "\n".join(error.traceback))):
         return f", line {found[1]} ({found[2].strip()[:80]})"
     lines = (error.source or "").strip().split("\n")
@@ -204,7 +204,7 @@ def _language(notebook: Path, kernel: str | None) -> str | None:
 
 
 class _Cells:
-    """Tells which cell is at work, by its number in the notebook before papermill added cells."""
+    """Reports the running cell, numbered as it was before papermill injected cells."""
 
     def __init__(self, reports: Reports) -> None:
         self.number = 0

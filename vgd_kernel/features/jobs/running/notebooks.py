@@ -1,4 +1,4 @@
-"""The service of notebook nodes: so many notebooks at once, and none again without need."""
+"""Runs the notebooks of notebook nodes, with a concurrency limit and a cache."""
 
 from __future__ import annotations
 
@@ -36,13 +36,9 @@ class Notebooks:
     """The `NotebookRunner` of the platform, for the loops of any thread."""
 
     def __init__(self, runner: JobRunner, at_once: int, environment: Mapping[str, str]) -> None:
-        """Prepare.
+        """Run ``at_once`` notebooks at a time on each event loop; 0 means one per core.
 
-        Args:
-            runner: Runs the notebooks.
-            at_once: Notebooks that run at the same time, for each loop; 0: one per core.
-            environment: Variables of this process, which tell whether it runs the flow of a job:
-                the runs of its notebooks belong to that one then.
+        If ``environment`` shows that this process runs a job, the notebooks belong to that run.
         """
         self._runner, self._environment = runner, environment
         self._at_once = at_once or os.cpu_count() or 1

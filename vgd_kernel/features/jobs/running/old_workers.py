@@ -1,4 +1,4 @@
-"""Runs on workers of release 0.2.0, which get the due time only as text and variables."""
+"""Compatibility checks for workers of release 0.2.0, which get the due time only as a string."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The far end of a run that a worker of the Dask cluster carries out.
+"""The Dask worker's side of a job run.
 
-Where the worker sees the folder of the run (one machine, a shared disk), it runs there, as the
-server would. Elsewhere it works in a folder of its own, and what the run left travels back.
+A worker that sees the run's folder (same machine or shared disk) runs there, as the server would.
+Any other uses a temporary folder and sends its files back.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from vgd_kernel.services.run_record import read_record
 from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
 
 LOOK_S = 0.5
-"""A cancelled run is ended after so long: Dask does not interrupt what a task does."""
+"""Polling interval for cancellation, because Dask does not interrupt a running task."""
 
 
 @pickled_as("vgd_kernel.app")
@@ -71,7 +71,7 @@ def deliver(order: Order, runner: JobRunner) -> Delivery:
 
 
 def _differs(order: Order) -> bool:
-    """Tell whether a flow was sent with more than its file has: secrets that we may lack."""
+    """Return whether the flow that was sent differs from its file, for example by secrets."""
     with contextlib.suppress(VgdError):  # the run reports it
         return order.target.endswith(FLOW) and order.text != text_for_worker(Path(order.target))
     return False
@@ -113,7 +113,7 @@ async def _run(
         await asyncio.wait({running}, timeout=LOOK_S)
         task = worker.state.tasks.get(key)
         if task is None or task.state not in ("executing", "long-running"):
-            running.cancel()  # nobody waits for it any more
+            running.cancel()  # the server has canceled the task
     worker.log_event(topic_of(order), "ended")
     try:
         return (await running).results, ""

@@ -1,4 +1,4 @@
-"""What a server and a Dask worker exchange about the run of a job."""
+"""The request and response that a server and a Dask worker exchange for a job run."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ _ADDRESS = "vgd_kernel.services.schedule.running.on_worker"
 
 
 CAPABILITY = "job-runs"
-"""Of a worker that has typed due times, the grace period, output limits, and fails on left-out
-nodes."""
+"""Marks a worker with typed due times, the grace period and output limits, which also fails a flow
+with left-out nodes."""
 
 BUNDLE_PATH = "bundle path"
 """Among the variables for a worker's runner: the environment that the worker has built."""
 
 RETRY_CAPABILITY = "job-retries"
-"""Of a worker that can retry from a node; any other would run the whole flow again."""
+"""Marks a worker that can retry from a node; others would rerun the whole flow."""
 
 
 @pickled_as(_ADDRESS)
 @dataclass(frozen=True, slots=True)
 class Order:
-    """What a worker is to run.
+    """A request to a worker to run a job.
 
     Attributes:
         run: Id of the run.
@@ -61,7 +61,7 @@ class Order:
 @pickled_as(_ADDRESS)
 @dataclass(frozen=True, slots=True)
 class Delivery:
-    """What came of it.
+    """A worker's response to an `Order`.
 
     Attributes:
         results: What was recorded.

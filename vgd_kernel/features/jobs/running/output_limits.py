@@ -55,7 +55,6 @@ class OutputBudget:
     """Decides which output messages of a kernel are kept."""
 
     def __init__(self) -> None:
-        """Start with an empty notebook."""
         self._earlier = self._cell = self._printed = self._results = 0
 
     def next_cell(self) -> None:

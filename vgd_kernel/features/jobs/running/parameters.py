@@ -1,4 +1,4 @@
-"""Parameters of notebooks and flows, and given values in their types. Pure."""
+"""The parameters of notebooks and flows, and the conversion of values to their types. Pure."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ TYPES: dict[str, type] = {
 
 
 _WORDS = {"True": True, "False": False, "None": None}
-"""What papermill reads of a typed text; a text is true, also the text "False"."""
+"""Strings that papermill parses as constants; the string "False" would be true."""
 
 _SHORT_NUMBER = re.compile(r"-?(\d+\.|\.\d+)([eE][+-]?\d+)?")
 """Numbers that Python takes and JSON does not."""
@@ -38,7 +38,6 @@ class ParameterError(FlowError):
     """
 
     def __init__(self, text: str, *, name: str) -> None:
-        """Keep the text and the name."""
         super().__init__(text)
         self.name = name
 
@@ -67,7 +66,7 @@ class Parameter:
 
 
 def read_text(text: str) -> Any:
-    """Return what a typed text means where nothing says its type: Python's words, JSON, or itself.
+    """Parse a string of unknown type as a Python constant or JSON, or return it unchanged.
 
     >>> [read_text(text) for text in ("False", "None", "null", "1.5", ".5", "[1, None]", "007")]
     [False, None, None, 1.5, 0.5, [1, None], '007']
@@ -87,7 +86,7 @@ def _refuse_constant(name: str) -> None:
 
 
 def _literal(text: str) -> Any:
-    """Return a list or an object as Python writes it; anything else is a text."""
+    """Parse a Python list or dict literal; return any other string unchanged."""
     try:
         if text.strip()[:1] in ("[", "{"):
             value = ast.literal_eval(text.strip())
@@ -100,15 +99,9 @@ def _literal(text: str) -> Any:
 def in_types(
     known: Mapping[str, Parameter], given: Mapping[str, Any], *, of: str, more: bool = False
 ) -> dict[str, Any]:
-    """Return given values in the types of their parameters.
+    """Convert values to the types of their parameters; strings from forms are parsed.
 
-    A text for a parameter that is not a text is read, so that forms can hand over texts.
-
-    Args:
-        known: The parameters by name.
-        given: The values by name.
-        of: What has the parameters, for errors: ``the flow a.flow.json``.
-        more: Whether values of other names are taken, too.
+    ``of`` names the target in errors: ``the flow a.flow.json``. ``more`` accepts unknown names.
 
     Raises:
         ParameterError: No such parameter, or a value of another type.
@@ -156,7 +149,7 @@ def _typed(parameter: Parameter, value: Any) -> Any:
 
 
 def _read(expected: type, text: str) -> Any:
-    """Return what a text means to a parameter of a type; itself where it means nothing."""
+    """Parse a string as a type, or return it unchanged."""
     if expected is str:
         return text
     try:  # as papermill: 007 is a number where one is expected

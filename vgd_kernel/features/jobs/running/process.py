@@ -1,4 +1,4 @@
-"""The near end of a run's process."""
+"""The parent's side of a run's process: prestarts it, sends its task, and logs its output."""
 
 from __future__ import annotations
 
@@ -46,19 +46,19 @@ async def carry_out(
     progress: Tell,
     going: Going,
 ) -> dict[str, Any]:
-    """Have a process do a task and return the results; cancelled, it is stopped first.
+    """Run a task in a process and return the results. Cancellation stops the process first.
 
     Args:
-        processes: Has the process.
-        command: Starts the process, which calls `reports.serve`.
-        task: What it gets, as JSON; its ``target`` lies in the folder that the process works in.
-        folder: Of the run; its log lies there.
-        environment: Variables of this run alone.
+        processes: Provides the process.
+        command: Starts the process, which calls `child.serve`.
+        task: Sent as JSON; the process works in the folder of its ``target``.
+        folder: The run's folder, which gets the log.
+        environment: Variables for this run only.
         progress: Called on the loop.
-        going: Learns which process it is, and may end it.
+        going: Gets the process id, so that the run can be measured and killed.
 
     Raises:
-        TargetError: What the run failed of, or that its process broke off.
+        TargetError: The run failed, or its process exited unexpectedly.
     """
     target = Path(task["target"])
     process, output = await processes.take(command)
@@ -104,7 +104,7 @@ async def _stop(process: Process, log: RunLog) -> None:
             await asyncio.wait_for(process.wait(), STOP_GRACE_S + EXIT_S)
     finally:
         if process.returncode is None:
-            end_tree(process.pid)  # on the loop: who cancels must be able to count on it
+            end_tree(process.pid)  # on the loop, so that it has happened when cancellation returns
         await asyncio.to_thread(log.finish)
         await process.stop()
 
@@ -122,13 +122,10 @@ async def despite_cancellation(cleanup: Coroutine[Any, Any, None]) -> None:
         raise cancelled
 
 
-# Copies what the processes of a run print into its log, up to a limit.
-
-
 class RunLog:
-    """A thread that drains a pipe into a file.
+    """A thread that drains a pipe into a run's log, up to a size limit.
 
-    It runs in the process that started the run, so it also gets the last words of one that crashes.
+    It runs in the parent process, so it also gets the last output of a run that crashes.
     """
 
     def __init__(self, pipe: int, path: Path) -> None:

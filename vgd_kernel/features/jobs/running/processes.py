@@ -15,10 +15,10 @@ from typing import NamedTuple
 from vgd_kernel.system.process import PIPE, Process, start
 
 MOST_BYTES = 256 * 1024 * 1024
-"""Longest line of results; results are values to compare, not data sets."""
+"""Maximum line of results; results are values to compare, not data sets."""
 
 KEPT_S = 60.0
-"""A process that nobody took ends after so long: it holds some 100 MB."""
+"""An unused prestarted process exits after this time, since it holds about 100 MB."""
 
 
 class Started(NamedTuple):
@@ -37,10 +37,9 @@ Starting = asyncio.Task[Started]
 
 
 class Processes:
-    """Starts processes that call `reports.serve`."""
+    """Starts the processes of runs, ahead of time if possible: imports take a second or more."""
 
     def __init__(self, environment: Mapping[str, str]) -> None:
-        """Take the variables that all of them have."""
         self._environment = environment
         self._waiting: dict[tuple[str, ...], list[Starting]] = defaultdict(list)
 
@@ -55,7 +54,7 @@ class Processes:
         return await self._start(command)
 
     def expect(self, command: Sequence[str], count: int) -> None:
-        """Have so many processes of a command ready soon."""
+        """Prestart processes until ``count`` of them are waiting."""
         waiting = self._waiting[tuple(command)]
         loop = asyncio.get_running_loop()
         while len(waiting) < count:
@@ -64,7 +63,7 @@ class Processes:
             loop.call_later(KEPT_S, _give_up, waiting, started)
 
     async def close(self) -> None:
-        """End those that wait."""
+        """Stop the waiting processes."""
         started = [each for waiting in self._waiting.values() for each in waiting]
         self._waiting.clear()
         for each in await asyncio.gather(*started):

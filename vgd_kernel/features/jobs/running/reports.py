@@ -1,4 +1,4 @@
-"""The far end of a run's process: it takes its task and tells how far it has come."""
+"""The child's side of a run's process: reads its task, and reports progress and results."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from vgd_kernel.system.selector import wait_for_end_of_input
 
 
 class Reports:
-    """Lines of JSON to the process that started this one.
+    """Writes lines of JSON to the parent process.
 
     Attributes:
         on_stop: Interrupts the user's code when the run is stopped. It is called in another thread
@@ -68,11 +68,11 @@ class Reports:
             os._exit(1)
 
     def progress(self, done: int, of: int, text: str) -> None:
-        """Tell how far the run has come; see `vgd_kernel.features.jobs.model.Progress`."""
+        """Report progress; see `vgd_kernel.features.jobs.model.Progress`."""
         self._tell({"done": done, "of": of, "text": redact(text)})
 
     def end(self, answer: dict[str, Any]) -> None:
-        """Tell what came of the run: ``{"results": …}`` or ``{"error": TEXT}``."""
+        """Report the outcome: ``{"results": …}`` or ``{"error": TEXT}``."""
         self._tell(answer)
 
     def _tell(self, line: dict[str, Any]) -> None:
@@ -82,12 +82,9 @@ class Reports:
 
 
 def serve(carry_out: Callable[[dict[str, Any], Reports], dict[str, Any]]) -> None:
-    """Do the one task of this process.
+    """Read this process's task, call ``carry_out``, and report the results that it returns.
 
-    Args:
-        carry_out: Gets the task, and where to tell its progress; returns the results by name.
-            What it raises on purpose (`VgdError`) is the error of the run; anything else ends the
-            process, and stands in the log.
+    A `VgdError` becomes the run's error. Any other exception is logged and ends the process.
     """
     print_no_secrets()
     reports = Reports()
@@ -97,7 +94,7 @@ def serve(carry_out: Callable[[dict[str, Any], Reports], dict[str, Any]]) -> Non
     task = json.loads(line)
     os.environ.update(task.pop("environment"))
     os.environ.update(written.begin(Path(task["folder"])))
-    os.chdir(Path(task["target"]).parent)  # names of files mean what they meant to who tried it
+    os.chdir(Path(task["target"]).parent)  # relative paths work as they did for the author
     threading.Thread(target=reports.wait_for_stop, daemon=True).start()
     try:
         answer: dict[str, Any] = {"results": carry_out(task, reports)}

@@ -1,4 +1,4 @@
-"""Results: named values that outlive their run. Notebooks keep them in outputs, flows here."""
+"""Named results of a run, stored in a notebook's outputs or in a flow's results file."""
 
 from __future__ import annotations
 

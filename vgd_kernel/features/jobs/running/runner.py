@@ -1,4 +1,4 @@
-"""Runs notebooks and flows, each in a process that can be ended with all that it started."""
+"""Runs notebooks and flows, each in a process that can be stopped with its descendants."""
 
 from __future__ import annotations
 
@@ -60,9 +60,9 @@ class Runner:
     """The `JobRunner` of the platform.
 
     Attributes:
-        on_going: Is told of each run that begins.
+        on_going: Called for each run that starts.
         give: Adds its secrets to a flow that is sent to a worker.
-        cache: Where it builds the Python environments of flows; without it, each run does that.
+        cache: The cache for building Python environments; without it, each run builds its own.
     """
 
     def __init__(
@@ -71,13 +71,7 @@ class Runner:
         environment: Mapping[str, str],
         cluster: ClusterRuns | None = None,
     ) -> None:
-        """Prepare.
-
-        Args:
-            flow_command: Starts the process of a flow, which calls `reports.serve`.
-            environment: All variables of the runs.
-            cluster: Carries out runs that name a place; None: all run here.
-        """
+        """Start flows with ``flow_command``; without a ``cluster``, placements are ignored."""
         self._flow_command = flow_command
         self._processes = Processes(environment)
         self._environment = environment
@@ -253,7 +247,7 @@ def _order(
     variables: Mapping[str, str],
     give: Callable[[list[Entry]], list[Entry]],
 ) -> Order:
-    """Return what a worker needs to do the same."""
+    """Return the request that makes a worker execute a prepared run."""
     target, record = Path(prepared.task["target"]), prepared.record
     values = record["parameters"]
     if prepared.output is None:  # those of a flow may refer to secrets

@@ -1,4 +1,4 @@
-"""The service of job nodes: they ask the server that their process belongs to."""
+"""Runs jobs for job nodes, through the server that their process belongs to."""
 
 from __future__ import annotations
 
@@ -17,19 +17,14 @@ if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
 
 LOOK_S = 1.0
-"""Longest time between two looks at how far a run has come."""
+"""Polling interval for a run's progress."""
 
 
 class ServerJobs:
     """The `JobStarter` of the platform."""
 
     def __init__(self, connect: Callable[[], Client], environment: Mapping[str, str]) -> None:
-        """Prepare.
-
-        Args:
-            connect: Finds the server; called for each run.
-            environment: Variables of this process, which tell whether it runs a job itself.
-        """
+        """Use ``connect`` for each run; ``environment`` identifies the enclosing run."""
         self._connect = connect
         own = environment.get(FOLDER_VARIABLE)
         self._within = str(read_record(Path(own)).get("run", "")) if own else ""

@@ -1,4 +1,4 @@
-"""What a job can run, by the ending of its file, and the parameters that it takes."""
+"""The targets of jobs (notebooks and flows): their kind and their parameters."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from vgd_kernel.features.jobs.running.parameters import (
 from vgd_kernel.services.secrets.intake import foreign_references
 
 FLOW = ".json"
-"""What names of flow files end in: `*.flow.json`, Node-RED's `flows.json`, an export."""
+"""The suffix of flow files: `*.flow.json`, Node-RED's `flows.json`, an export."""
 
 
 def kind_of(target: Path) -> Literal["notebook", "flow"]:
@@ -63,7 +63,7 @@ def typed_values(target: Path, given: Mapping[str, Any]) -> dict[str, Any]:
     if known is None:
         return dict(given)
     for name, value in given.items() if kind == "flow" else ():
-        if foreign_references(name, value):  # who may only start a run must not choose its secrets
+        if foreign_references(name, value):  # starting a run must not allow choosing secrets
             raise ParameterError(
                 f"The parameter {name!r} refers to a stored secret. Pass the value directly.",
                 name=name,

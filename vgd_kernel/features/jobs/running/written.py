@@ -1,8 +1,8 @@
-"""Notes which files a run writes: a job that waits for files must not start itself by them.
+"""Records the files that a run writes, so that a file trigger ignores the job's own output.
 
-The processes of the run hear of it by Python's audit events. What other programs write, which a
-run starts (a shell, the kernel of another language), is not known; that there were some is noted.
-Only Python's own modules are loaded: the kernel of a notebook runs this before its first cell.
+The run's processes use Python's audit events. Writes by other programs that a run starts (a shell,
+a kernel for another language) are unknown, so only their start is recorded. A notebook's kernel
+runs this module before its first cell, so it imports only the standard library.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ WRITTEN = "written.txt"
 """File in the folder of a run: a path per line. Runs whose files matter have it from the start."""
 
 VARIABLE = "VGD_WRITTEN"
-"""Environment variable that tells all processes of a run where that file is."""
+"""Environment variable with the path of that file."""
 
 PROGRAM, NOTING = "*", "-"
 """Lines that stand for a program that was started, and for one that notes what it writes."""
@@ -27,14 +27,7 @@ KERNEL_START = Path(__file__).with_name("kernel_start.py")
 
 
 def begin(folder: Path) -> dict[str, str]:
-    """Note what this process writes, where that matters.
-
-    Args:
-        folder: Of the run.
-
-    Returns:
-        Variables that have the kernels do the same which this process starts.
-    """
+    """Start recording if the run's folder asks for it; return the variables for its kernels."""
     if not (folder / WRITTEN).exists():
         return {}
     _add(folder / WRITTEN, PROGRAM)
@@ -43,7 +36,7 @@ def begin(folder: Path) -> dict[str, str]:
 
 
 def note(written: str) -> None:
-    """Note in a file from now on what this process opens for writing, or gives another name."""
+    """Record in a file each path that this process opens for writing or renames from now on."""
     _add(written, NOTING)
     known = {written}
 
@@ -67,7 +60,7 @@ def note(written: str) -> None:
 
 
 def _add(written: Path | str, line: str) -> None:
-    # opened anew: who forks may close all files that he does not know
+    # reopened each time, because forking code may close unknown descriptors
     with open(written, "ab") as file:  # noqa: PTH123 - a Path would cost more
         file.write(os.fsencode(line + "\n"))
 

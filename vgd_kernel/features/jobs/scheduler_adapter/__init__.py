@@ -1,4 +1,4 @@
-"""jupyter-scheduler's form and list with our way of running behind them (extra ``scheduler``)."""
+"""Runs jupyter-scheduler's jobs with this package's runner (the extra ``scheduler``)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ CLASSES = {
         "execution_manager_class": f"{__name__}.execution.VGDExecution",
     },
 }
-"""What jupyter-scheduler is configured with; names, since it need not be installed."""
+"""Configuration for jupyter-scheduler, as class names because it may not be installed."""
 
 
 def take_over(serverapp: Any) -> None:

@@ -1,4 +1,4 @@
-"""Where jupyter-scheduler's jobs can run: in this server's own environment, without conda."""
+"""Offers jupyter-scheduler one environment: the server's own, without conda."""
 
 from __future__ import annotations
 
@@ -8,12 +8,10 @@ from jupyter_scheduler.environments import EnvironmentManager
 from jupyter_scheduler.models import RuntimeEnvironment
 
 FORMATS = {"ipynb": "Notebook", "html": "HTML", "json": "Results"}
-"""What a job can leave, with the words of its form."""
+"""Output formats, with their labels in the form."""
 
 
 class VGDEnvironments(EnvironmentManager):  # type: ignore[misc]  # jupyter_scheduler has no types
-    """The one environment that there is."""
-
     def list_environments(self) -> list[RuntimeEnvironment]:
         """Return the environment of this server."""
         return [

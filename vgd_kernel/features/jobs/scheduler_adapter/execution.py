@@ -1,7 +1,4 @@
-"""How jupyter-scheduler's jobs run: notebooks and flows, as jobs of our own do.
-
-Its parameters are texts; they become what the notebook or the flow declares.
-"""
+"""Executes jupyter-scheduler's jobs, converting their string parameters to the declared types."""
 
 from __future__ import annotations
 
@@ -55,12 +52,12 @@ class VGDExecution(ExecutionManager):  # type: ignore[misc]  # jupyter_scheduler
                 Path(self.staging_paths[format]).write_text(text, encoding="utf-8", newline="\n")
 
     def supported_features(self) -> dict[JobFeature, bool]:
-        """Return which parts of the form mean something."""
+        """Return the supported parts of the form."""
         offered = {"job_name", "parameters", "output_formats", "stop_job", "delete_job"}
         return {feature: feature.value in offered for feature in JobFeature}
 
     def validate(self, input_path: str) -> bool:
-        """Tell whether a file can run."""
+        """Return whether a file can run."""
         try:
             read_parameters(Path(input_path))
         except VgdError:
@@ -69,7 +66,7 @@ class VGDExecution(ExecutionManager):  # type: ignore[misc]  # jupyter_scheduler
 
 
 def _written(format: str, target: Path, folder: Path, outcome: Outcome) -> str:
-    """Return what a job leaves in one of the formats."""
+    """Return a job's output in one of the formats."""
     if format == "json":
         return json.dumps(outcome.results, indent=1, default=repr)
     from nbconvert import get_exporter

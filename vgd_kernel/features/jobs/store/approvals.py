@@ -29,7 +29,6 @@ class ApprovalTable:
     """Reads and writes approvals; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def get(self, job: str) -> Approval | None:

@@ -1,4 +1,4 @@
-"""The files that started jobs, as they were then."""
+"""The state of job triggers: the files that a job has seen, and handled MQTT messages."""
 
 from __future__ import annotations
 
@@ -17,7 +17,6 @@ class JobFileTable:
     """Reads and writes what jobs have seen; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def get(self, job: str, pattern: str) -> Marks | None:
@@ -30,7 +29,7 @@ class JobFileTable:
         return {path: (changed, size) for path, (changed, size) in json.loads(rows[0][0]).items()}
 
     def put(self, job: str, pattern: str, files: Marks, runs: Iterable[JobRun] = ()) -> None:
-        """Write what a job has seen, with the runs that come of it."""
+        """Store the files that a job has seen, with the runs that they trigger."""
         with self._database.transaction() as connection:
             connection.execute(
                 "INSERT OR REPLACE INTO job_files SELECT id, ?, ? FROM scheduled_job WHERE id = ?",

@@ -12,18 +12,17 @@ from vgd_kernel.system.sqlite import Database
 
 
 class JobMessageTable:
-    """Reads and writes them by their number; every method is one transaction.
+    """Records handled MQTT messages, so that a redelivered one starts no jobs.
 
-    A broker gives a number to another message when it knows that the last one has arrived. So a row
-    is right until its number comes anew.
+    A broker reuses a packet number only after its acknowledgment, so a row is valid until the
+    number recurs. Every method is one transaction.
     """
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def take(self, message: MqttMessage, runs: Iterable[JobRun]) -> bool:
-        """Write down the runs that a message starts; False when that was done before."""
+        """Store the runs that a message starts; return False for a duplicate."""
         whole = hashlib.sha256(message.topic.encode() + b"\0" + message.payload).hexdigest()
         with self._database.transaction() as connection:
             known = connection.execute(

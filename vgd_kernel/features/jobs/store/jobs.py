@@ -1,8 +1,8 @@
-"""Jobs as rows, and when each is due next.
+"""The table of jobs and their due times.
 
-``due`` is the next due time by the clock that is not accounted for, ``had`` the last one that is.
-A due time leaves ``due`` in the transaction that writes its runs down, and only for who finds it
-there still: so a process that dies at any point, or a second one, neither loses nor doubles a run.
+``due`` is the next unhandled due time, and ``had`` the last handled one. ``due`` advances in the
+transaction that stores its runs, and only if it is unchanged since it was read. So a process that
+dies at any point, or a second process, neither loses nor duplicates a run.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from vgd_kernel.system.sqlite import Database
 
 @dataclass(frozen=True, slots=True)
 class DueJob:
-    """A job with its place in time.
+    """A stored job with its due times.
 
     Attributes:
         job: The job.
-        due: Its next due time, seconds since the epoch; None: the clock never starts it.
-        had: Its last due time that was accounted for; None: there was none.
+        due: Its next due time in seconds since the epoch, if any.
+        had: Its last handled due time, if any.
     """
 
     job: Job
@@ -32,13 +32,13 @@ class DueJob:
 
 @dataclass(frozen=True, slots=True)
 class Turn:
-    """What becomes of a due time.
+    """The update to store when a job is due.
 
     Attributes:
-        found: The job as it was when that was decided.
+        found: The job's row when the update was decided.
         runs: Its new runs.
-        due: Its next due time; None: there is none.
-        had: The last due time that is accounted for with this.
+        due: Its next due time, if any.
+        had: The last due time that this update handles.
     """
 
     found: DueJob
@@ -51,7 +51,6 @@ class JobTable:
     """Reads and writes jobs; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def all(self) -> list[DueJob]:
@@ -85,7 +84,7 @@ class JobTable:
         return [_read(*row).job for row in rows]
 
     def change(self, job: Job) -> None:
-        """Replace the job with the same id; when it is due stays as it is by then."""
+        """Replace the job with the same id, leaving its due time unchanged."""
         with self._database.transaction() as connection:
             connection.execute(
                 "UPDATE scheduled_job SET body = ? WHERE id = ?", (job.model_dump_json(), job.id)
@@ -101,7 +100,7 @@ class JobTable:
             )
 
     def remove(self, id: str) -> None:
-        """Forget a job and its runs; executed copies stay."""
+        """Delete a job and its runs; executed copies remain."""
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM scheduled_job WHERE id = ?", (id,))
 
@@ -125,7 +124,7 @@ class JobTable:
         return due
 
     def waits(self) -> bool:
-        """Tell whether a job waits for a time, a file or a message."""
+        """Return whether any job waits for a time, a file or a message."""
         rows = self._database.read(
             "SELECT EXISTS (SELECT 1 FROM scheduled_job WHERE due IS NOT NULL) OR EXISTS ("
             "SELECT 1 FROM scheduled_job WHERE json_extract(body, '$.trigger.kind') "
@@ -134,10 +133,7 @@ class JobTable:
         return bool(rows[0][0])
 
     def take(self, turns: Iterable[Turn]) -> list[JobRun]:
-        """Write down what becomes of due times; return the runs that are new with this.
-
-        A job that was changed, removed or taken by somebody else since it was read is left alone.
-        """
+        """Store updates and return their runs; skip jobs whose due time changed meanwhile."""
         taken: list[JobRun] = []
         with self._database.transaction() as connection:
             for turn in turns:

@@ -1,4 +1,4 @@
-"""What somebody is to be told of runs, until he was."""
+"""The table of pending job notifications."""
 
 from __future__ import annotations
 
@@ -17,11 +17,10 @@ class NoticeTable:
     """Reads and writes notices; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def all(self) -> dict[int, Notice]:
-        """Return what nobody was told yet, by number, oldest first."""
+        """Return the pending notifications by number, oldest first."""
         rows = self._database.read("SELECT number, body FROM job_notice ORDER BY number")
         return {number: Notice.model_validate_json(body) for number, body in rows}
 
@@ -40,6 +39,5 @@ class NoticeTable:
                 connection.execute("UPDATE scheduled_run SET body = ? WHERE id = ?", (body, run.id))
 
     def remove(self, number: int) -> None:
-        """Forget a notice."""
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM job_notice WHERE number = ?", (number,))

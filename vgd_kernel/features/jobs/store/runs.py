@@ -1,4 +1,4 @@
-"""Runs of jobs as rows."""
+"""The table of job runs."""
 
 from __future__ import annotations
 
@@ -48,7 +48,6 @@ class RunTable:
     """Reads and writes runs of jobs; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def get(self, id: str) -> JobRun | None:
@@ -130,12 +129,7 @@ class RunTable:
                 insert_run(connection, run)
 
     def save(self, run: JobRun, *, ready: float | None = None) -> None:
-        """Write how far a run has come.
-
-        Args:
-            run: The run.
-            ready: Moment of its next try; None: as before.
-        """
+        """Update a run; ``ready`` sets the time of its next attempt."""
         with self._database.transaction() as connection:
             connection.execute(
                 "UPDATE scheduled_run SET state = ?, ready = ifnull(?, ready), body = ? "
@@ -172,17 +166,7 @@ class RunTable:
         following: Iterable[JobRun] = (),
         notices: Iterable[Notice] = (),
     ) -> list[JobRun]:
-        """Write how a run ended, what follows from it and who is told; drop what is too old.
-
-        Args:
-            run: The run, ended.
-            keep: Which runs of its job stay.
-            following: New runs of other jobs.
-            notices: What is to be told of it.
-
-        Returns:
-            The dropped runs.
-        """
+        """Store a finished run, its downstream runs and notifications; return expired runs."""
         assert run.finished is not None, "a run that ends has a time of its end"
         oldest = run.finished - keep.days * DAY_S if keep.days is not None else None
         with self._database.transaction() as connection:
