@@ -1,4 +1,4 @@
-"""Tables in and out of messages: rows, columns, CSV text and pandas DataFrames."""
+"""Converts between message payloads (rows, columns, CSV text) and DataFrames."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ _TYPES: dict[str, Any] = {
 }  # fmt: skip
 _EXACT_TYPES = ("int", "uint", "bool")
 _CELLS = frozenset({str, int, float, bool, type(None), datetime.datetime})
-"""Types that are the same in a table."""
+"""Cell types that a DataFrame would not change."""
 
 DATE_TYPES = frozenset({"date", "datetime", "time"})
 """Names of column types that are read as dates."""
 
 
 def names(text: str) -> list[str]:
-    """Return the column names of a comma-separated text."""
+    """Split a comma-separated list of column names."""
     return [name.strip() for name in text.split(",") if name.strip()]
 
 
@@ -111,12 +111,12 @@ def rows_code(value: Any) -> str:
 
 
 def rows_of(value: Any) -> list[dict[str, Any]]:
-    """Return what `to_frame` makes of a value as rows.
+    """Return what `to_frame` makes of a value, as rows.
 
-    Most who collect send a row each, which needs no table: a thousandth of the time.
+    A single row, the usual case, skips the DataFrame and is a thousand times faster.
 
     Raises:
-        ExpressionError: It is no table.
+        ExpressionError: The value is not a table.
     """
     if type(value) is dict and _CELLS.issuperset(map(type, value.values())):
         return [{str(key): own_cell(cell) for key, cell in value.items()}]

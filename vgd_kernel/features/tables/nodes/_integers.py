@@ -1,4 +1,4 @@
-"""Keeps arithmetic with integers from wrapping around, which pandas does without a word.
+"""Protects generated integer arithmetic from overflow, which pandas does not report.
 
 Small types are widened to 64 bits. Where even these do not hold a result, the code calculates in
 floats, as a spreadsheet does, and a warning says so. A bound on the values spares most tables the
@@ -35,15 +35,15 @@ def magnitude(cells: Any) -> int:
 
 
 def operand(scope: Scope, value: Value, *, keeps_arrow: bool = False) -> Value:
-    """Return a value as a number in a type that is fit for arithmetic.
+    """Convert a value to a numeric type that is safe for arithmetic.
 
     Args:
         scope: Its table may get a warning.
         value: The operand.
-        keeps_arrow: Arrow's integers stay such; pandas cannot ``cumsum`` them once converted.
+        keeps_arrow: Preserve Arrow integers; pandas cannot ``cumsum`` them once converted.
 
     Raises:
-        FieldError: It is no number.
+        FieldError: The value is not a number.
     """
     number = scope.to("number", value)
     if scope.table.frame is None or number.is_whole is not None:
@@ -70,18 +70,18 @@ def operand(scope: Scope, value: Value, *, keeps_arrow: bool = False) -> Value:
 
 
 def bound_of(scope: Scope, number: Value) -> int:
-    """Return a number that no absolute value of a whole operand exceeds."""
+    """Return an upper bound of an integer operand's absolute values."""
     return magnitude(_cells(scope.table, number.code)) if number.bound is None else number.bound
 
 
 def fitting(scope: Scope, number: Value, bound: int, write: Callable[[Value], str]) -> Value:
-    """Return a whole operand as it is, or in floats where a result would wrap around.
+    """Return an integer operand unchanged, or as floats if the result would overflow.
 
     Args:
         scope: Its table gets the warning.
-        number: What `operand` has returned.
-        bound: No result is larger.
-        write: Makes the code of the result from the operand.
+        number: The result of `operand`.
+        bound: An upper bound of the result.
+        write: Generates the result's code from the operand.
     """
     if bound <= LARGEST or not _wraps(scope.table, write(number), write(_as_floats(number))):
         return number
@@ -120,9 +120,9 @@ def _wraps(table: Table, in_integers: str, in_floats: str) -> bool:
 
     try:
         results = [_cells(table, code) for code in (in_integers, in_floats)]
-    except (OverflowError, ValueError):  # Arrow objects by itself
+    except (OverflowError, ValueError):  # Arrow raises on overflow
         return True
-    if isinstance(results[0], int) and abs(results[0]) > LARGEST:  # no column takes Python's own
+    if isinstance(results[0], int) and abs(results[0]) > LARGEST:  # too large for any column
         return True
     exact, rough = (pd.Series(result).astype("float64") for result in results)
     return bool(((exact - rough).abs() > _ROUNDING).any())

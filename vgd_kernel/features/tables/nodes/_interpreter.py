@@ -1,8 +1,8 @@
-"""Works out the pandas expressions that table steps write.
+"""A restricted interpreter for the pandas expressions that table steps generate.
 
-What runs in a flow is what ``flow.to_python()`` prints, so the two cannot differ. People's texts
-stand in these expressions only as literals. Even so they do not go to ``eval``: this interpreter
-knows calls, operators and the attributes listed here, none of which reaches a file or a module.
+A flow runs the same code that ``flow.to_python()`` prints, so the two cannot differ. User input
+appears in it only as literals. Even so, it is not passed to ``eval``: the interpreter supports only
+calls, operators and the attributes listed here, none of which reaches a file or module.
 """
 
 from __future__ import annotations
@@ -43,16 +43,16 @@ _OPERATORS: dict[type[ast.AST], Callable[..., Any]] = {
 
 
 def work_out(code: str, tables: Mapping[str, Any]) -> Any:
-    """Return the value of an expression over ``pd``, ``np`` and some variables.
+    """Evaluate an expression over ``pd``, ``np`` and table variables.
 
     Raises:
-        PlatformError: The expression uses something that steps do not write.
-        Exception: What pandas raises.
+        PlatformError: The expression uses unsupported syntax or names.
+        Exception: Any error from pandas.
     """
     import numpy as np
     import pandas as pd
 
-    with np.errstate(all="ignore"):  # the root of a negative number is missing, without a word
+    with np.errstate(all="ignore"):  # the root of a negative number is silently NaN
         return _value(_parsed(code), {"pd": pd, "np": np, **_callables(), **tables})
 
 

@@ -1,4 +1,4 @@
-"""What table nodes ask of the lazy plan; `vgd_kernel.features.tables.plan` implements it."""
+"""The interface from table nodes to the lazy query planner in the `plan` package."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ Write = Callable[[Message], Awaitable[Message]]
 
 
 class Waiting(Protocol):
-    """The messages that a node keeps until its other tables come."""
+    """The messages that a node buffers until its other tables arrive."""
 
     def holds(self, msg: Message) -> bool:
-        """Tell whether a message is still waiting."""
+        """Return whether a message is still waiting."""
 
     def drop(self, msg: Message) -> None:
         """Forget a waiting message."""
@@ -87,7 +87,7 @@ async def scan_or_read(
 def streaming(
     ctx: Context, node: Node, write: Write
 ) -> Callable[[Message], Awaitable[Message | None]]:
-    """Return the work of *write table* for any table; ``write`` gets only those in memory."""
+    """Return the *write table* handler for any table; ``write`` gets only in-memory ones."""
 
     async def work(msg: Message) -> Message | None:
         if is_deferred(msg.get("payload")) and (planner := planner_of(ctx)):

@@ -1,4 +1,4 @@
-"""What *anomaly* and *forecast* compute of a stream of numbers. Pure.
+"""Time series baselines, seasonality and trends for *anomaly* and *forecast*. No I/O.
 
 Both use medians, and neither river nor statsmodels: medians need no fitting, and their state is
 plain data, which moves with a deployment where a library's model would have to be pickled. The
@@ -15,19 +15,19 @@ from typing import Any
 from vgd_kernel.model.trends import Trend, fit
 
 FEWEST = 10
-"""Values below which a spread or a slope means nothing."""
+"""Minimum number of values for a meaningful spread or slope."""
 
 WARMUP = 20
 """Values before the typical deviation is reliable."""
 
 SLOTS = 96
-"""Parts of a season that each have a usual value: of a day, the quarters of an hour."""
+"""Slots per season, each with a typical value; for a day, 15 minutes each."""
 
 SEASONS = 5
 """Past seasons that are remembered; their median leaves out two odd ones."""
 
 POINTS = 24
-"""A window is boiled down to so many medians, since a slope costs the square of their number."""
+"""A window is reduced to this many medians, because fitting a slope is quadratic."""
 
 HIGHEST_SCORE = 1000.0
 """Score of any change in a series that never changed; JSON has no infinity."""
@@ -36,12 +36,11 @@ LARGEST = 1e150
 """Differences and slopes of numbers below it stay finite."""
 
 _MAD_TO_SIGMA, _MEAN_TO_SIGMA = 1.4826, 1.2533
-"""Make the median and the mean absolute deviation of normal noise its standard deviation."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outlook:
-    """A value to come with its range, the level of now, and the trend per second."""
+    """A forecast value with its range, the current level, and the trend per second."""
 
     value: float
     low: float
@@ -51,13 +50,12 @@ class Outlook:
 
 
 class Series:
-    """The history of one key, as a view of plain data that it changes in place.
+    """The history of one key; wraps a state dict and updates it in place.
 
-    With a season the window holds residuals: what is left of values without their usual one.
+    With a season, the window holds residuals: values minus their seasonal component.
     """
 
     def __init__(self, data: dict[str, Any], window: int, season_s: float) -> None:
-        """Take the data, which is empty at first."""
         if data.get("season_s") != season_s:
             data.update(season_s=season_s, times=[], residuals=[], slots={}, methods={})
         self._data, self._window, self._season_s = data, window, season_s
@@ -76,7 +74,7 @@ class Series:
         return len(self._residuals)
 
     def begin_anew(self) -> None:
-        """Forget the window; what is known of the season stays."""
+        """Clear the window, but keep the seasonal history."""
         self._times.clear()
         self._residuals.clear()
         self._data["methods"] = {}

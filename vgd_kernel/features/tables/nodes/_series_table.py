@@ -29,11 +29,11 @@ class Points:
 
 
 class SeriesTable:
-    """A table with its value, time and key columns; the last two may be empty names.
+    """A table with its value, time and key columns; the last two are optional.
 
     Attributes:
-        times: Dates or numbers. Without a time column None, and rows are a second apart.
-        unit_s: What numeric times count: years, or else milliseconds.
+        times: Dates or numbers. None without a time column; rows are then a second apart.
+        unit_s: The unit of numeric times: a year or a millisecond.
     """
 
     def __init__(self, frame: pd.DataFrame, column: str, time: str, key: str) -> None:
@@ -68,7 +68,7 @@ class SeriesTable:
         self.unit_s = CYCLES_S["year"] if self.time and _are_years(self.times) else 0.001
 
     def _years(self, *taken: str) -> str:
-        """Return the column that is named and filled like years, if it tells the rows apart."""
+        """Return a column whose name and values suggest years, if it identifies the rows."""
         for name in self.frame.columns:
             if name not in taken and _YEAR.fullmatch(name) and _are_years(self.frame[name]):
                 return "" if self.frame.duplicated([name, self.key or name]).any() else name

@@ -34,10 +34,15 @@ MOST_SPIKES = 30
 
 
 class Spikes:
-    """A view of plain data, which it changes in place."""
+    """Detects isolated spikes, which raise an alarm even if they recur.
+
+    On a steady series, most anomalies are such spikes. The more often a series comes close to the
+    threshold, or stays beyond it, the further a spike must stand out from recent nonspike values.
+    The constants were chosen on the tuning half of the benchmark ``series``.
+    """
 
     def __init__(self, data: dict[str, Any]) -> None:
-        """Take the data, which is empty at first."""
+        """Wrap the state dict, which starts empty and is updated in place."""
         if not data:  # run, normal and calm count values in a row
             data.update(count=0, share=0.0, background=[], starts=[])
             data.update(anomalies=0, run=0, normal=0, calm=0)

@@ -1,4 +1,4 @@
-"""The base of the nodes that change tables.
+"""`TableStep`, the base class of the nodes that transform tables.
 
 A step is a pure function of its fields and its tables, and it is written once: as the pandas
 expressions that `TableStep.write` yields. A run, the preview in a form and ``flow.to_python()`` all
@@ -36,15 +36,15 @@ if TYPE_CHECKING:
     import pandas as pd
 
 _REFUSALS = (ValueError, TypeError, LookupError, ArithmeticError, AttributeError, RuntimeError)
-"""What pandas and Arrow raise about values that do not suit an operation."""
+"""The errors that pandas and Arrow raise for unsuitable values."""
 
 
 _CLOCK = r"(?i)\b(?:now|today)\b"
 
 _LARGE_CELLS = 1_000_000
 _LARGE_TABLES = ThreadPoolExecutor(1, thread_name_prefix="vgd-tables")
-"""Large tables take turns on one thread. Allocators keep freed memory for each thread, so steps
-that wander between the threads of a pool need half as much again."""
+"""One thread for all large tables. Allocators retain freed memory per thread, so steps that move
+between the threads of a pool need 50% more."""
 
 
 def _listed(value: Any) -> Any:
@@ -82,18 +82,17 @@ class TableStep(Node):
         return entry
 
     def write(self, table: Table) -> Iterator[str]:
-        """Yield pandas expressions, each for the whole next table.
+        """Yield pandas expressions, each of which computes the next version of the table.
 
-        After each one, ``table`` stands for its result. Fields that are not filled in yet are
-        passed over.
+        After each one, ``table`` refers to its result. Empty fields are skipped.
 
         Raises:
-            FieldError: A field does not suit the table.
+            FieldError: A field does not fit the table.
         """
         raise NotImplementedError(f"{type(self).__name__}.write")
 
     def to_pandas(self, tables: Sequence[Table], result: str) -> PandasCode:
-        """Return the step as code; with known tables it is carried out, and they get its warnings.
+        """Return the step's code; known tables are also computed and get its warnings.
 
         Raises:
             ExpressionError: The step does not suit the tables.
@@ -147,7 +146,7 @@ class TableStep(Node):
         return frame, tables[0].warnings, "\n".join(code.lines)
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
-        """Return what the step makes of the first table that arrives."""
+        """Return the step's result for the first input table."""
         frame, warnings = self.apply(arrivals[0].msg.get("payload") if arrivals else None)
         return Preview(table=frame, notes=warnings)
 
@@ -167,7 +166,7 @@ class TableStep(Node):
         return await self.in_memory(ctx, msg, *values)
 
     async def in_memory(self, ctx: Context, msg: Message, *values: Any) -> Message:
-        """Return the message with the result, which a thread makes; tell how it went."""
+        """Compute the result in a thread, update the status, and return the message."""
         is_large = any(getattr(value, "size", 0) > _LARGE_CELLS for value in values)
         loop, thread = asyncio.get_running_loop(), _LARGE_TABLES if is_large else None
         if is_large:
@@ -204,7 +203,7 @@ def add_warnings(msg: Message, warnings: Any) -> None:
 
 
 def _reads_clock(code: str, values: Sequence[Any]) -> bool:
-    """Tell whether code depends on the time; pandas also parses "now" and "today" as dates."""
+    """Return whether code depends on the time; pandas also parses "now" and "today"."""
     if re.search(_CLOCK, code):
         return True
     if "to_datetime(" not in code:
@@ -215,7 +214,7 @@ def _reads_clock(code: str, values: Sequence[Any]) -> bool:
 
 
 def _plain(table: Table) -> str:
-    """Return code by which a named index becomes columns and every column's name a text."""
+    """Return code that turns a named index into columns and column names into strings."""
     frame, code = table.frame, table.name
     if frame is None:
         return code

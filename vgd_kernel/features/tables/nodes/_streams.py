@@ -1,4 +1,4 @@
-"""What *anomaly* and *forecast* share: their fields, and the way from a message to its series."""
+"""Shared base of *anomaly* and *forecast*: fields, and series from messages or tables."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.typed import compile_input
 
 MOST_KEYS = 1000
-"""Series of one node; a key that is new in every message must not fill the memory."""
+"""Limit on a node's series, so that a new key in every message cannot exhaust memory."""
 
 _LAST_MS = 253_402_300_800_000
 """The end of the year 9999."""
@@ -41,7 +41,7 @@ HandleTable = Callable[[Context, SeriesTable], Awaitable[tuple[Any, Any]]]
 """Returns the table for the first output, and its rows for the second."""
 
 ROWS_AT_ONCE = 50
-"""Rows of a table between two turns of the other nodes."""
+"""Rows processed before yielding to the event loop."""
 
 STREAM_FORM: Form = {
     "lower": hint(half=True),
@@ -106,7 +106,7 @@ class StreamNode(Node):
         return self
 
     def receiver(self, ctx: Context, handle: Handle, handle_table: HandleTable) -> Receive:
-        """Return the handler that reads messages, and gives the good ones to ``handle``."""
+        """Return a message handler that validates input and passes it to ``handle``."""
         paths = (self.property, self.key, self.time)
         read_value, read_key, read_time = (_reader(path, ctx) for path in paths)
         histories: dict[str, dict[str, Any]] = ctx.state.setdefault("series", {})
@@ -147,7 +147,7 @@ class StreamNode(Node):
                 return
             value = _number(value, self.property)
             time_s = _seconds(read_time(msg), self.time) if self.time else ctx.time()
-            history = histories[key] = histories.pop(key, {})  # the first is the one unused longest
+            history = histories[key] = histories.pop(key, {})  # least recently used first
             if len(histories) > MOST_KEYS:
                 del histories[oldest := next(iter(histories))]
                 text = (
@@ -165,7 +165,7 @@ class StreamNode(Node):
     async def replay(
         self, ctx: Context, points: Points, series: Series
     ) -> AsyncIterator[tuple[int, float, float]]:
-        """Yield row, time and value of each point, with progress and turns for other nodes."""
+        """Yield each point's row, time and value, showing progress and letting others run."""
         for count, point in enumerate(zip(points.rows, points.times_s, points.values, strict=True)):
             if count % ROWS_AT_ONCE == 0:
                 await asyncio.sleep(0)
@@ -199,7 +199,7 @@ def _is_table(value: Any) -> bool:
 
 
 def _reader(path: str, ctx: Context) -> Callable[[Message], Any]:
-    """Return what reads a property; None where it is missing."""
+    """Return a getter for a message property, which gives None if it is missing."""
     if not path:
         return lambda msg: None
     get = compile_input(path, "msg", ctx)

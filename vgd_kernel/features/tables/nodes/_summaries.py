@@ -1,4 +1,4 @@
-"""How "group rows" and "pivot table" make one value of many."""
+"""Generates the aggregation code of "group rows" and "pivot table"."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ Summary = Literal[
 ]  # fmt: skip
 
 METHODS = {"count": "size", "filled": "count", "distinct": "nunique"}
-"""Summaries that pandas has under another name."""
+"""The pandas names of aggregations, where they differ."""
 
 
 SUMMARY_LABELS = {

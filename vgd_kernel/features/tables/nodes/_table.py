@@ -1,7 +1,7 @@
-"""A table while pandas code is written for it, and what nodes that write such code return.
+"""Building blocks for generating pandas code: `Table`, `PandasCode`, literals, column types.
 
-Code depends on the data: ``price > 5`` needs a conversion first where the prices came as texts. So
-a `Table` is a variable together with its value, where that is known.
+The code depends on the data: ``price > 5`` needs a conversion first if the prices are strings. A
+`Table` is therefore a variable together with its value, if that is known.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 Kind = Literal["number", "text", "date", "duration", "boolean", "other", "unknown"]
-"""What a column holds; ``unknown`` without the table, and for a column without type or values."""
+"""A column's type; ``unknown`` without the table, or for a column without type or values."""
 
 SOURCE_COLOR, TABLE_COLOR, OUTPUT_COLOR = "#F5CE8E", "#B8D8BA", "#A9CBEF"
 """Of the nodes that read, transform and output tables."""
@@ -40,8 +40,8 @@ class Table:
 
     Attributes:
         name: The variable, which is also how the table prints in an f-string.
-        frame: Its value, never changed in place; None when it is not known.
-        warnings: What a person should hear about it, a sentence each.
+        frame: Its value, never changed in place; None if unknown.
+        warnings: Warnings for the user, one sentence each.
     """
 
     name: str
@@ -49,14 +49,13 @@ class Table:
     warnings: list[str] = field(default_factory=list)
 
     def __str__(self) -> str:
-        """Return the variable."""
         return self.name
 
     def need(self, columns: Iterable[str], field: str) -> list[str]:
-        """Return the names of columns, each once.
+        """Check that columns exist, and return their names without duplicates.
 
         Raises:
-            FieldError: One of them is not there; it is the error of ``field``.
+            FieldError: A column is missing; the error points to ``field``.
         """
         names = list(dict.fromkeys(columns))
         for name in names:
@@ -69,7 +68,7 @@ class Table:
         return f"{self.name}[{literal(name)}]"
 
     def kind(self, name: str) -> Kind:
-        """Return what a column holds."""
+        """Return a column's type."""
         return "unknown" if self.frame is None else kind_of(self.frame[name])
 
     def assign(self, codes: Mapping[str, str]) -> str:
@@ -85,14 +84,14 @@ class Table:
 
 @dataclass(frozen=True, slots=True)
 class PandasCode:
-    """What a node does, as plain Python.
+    """A node's operation as plain Python.
 
     Attributes:
         lines: Statements that assign the result; they may use ``pd`` and ``np``.
-        frame: The result, where it is a table and known.
+        frame: The result, if it is a known table.
         imports: Further import statements, and the definitions of helper functions.
-        hands_on: The lines assign nothing: the first table goes on as it came.
-        shown: The statement that shows the result at the end of a flow; empty: it is printed.
+        hands_on: The lines assign nothing, so the first table passes through unchanged.
+        shown: The statement that displays the result at the end of a flow; if empty, it is printed.
     """
 
     lines: Sequence[str]
@@ -120,7 +119,7 @@ class WritesPandas(Protocol):
 
 
 def literal(value: Any) -> str:
-    """Return a value as Python writes it; the only way by which a person's text enters code."""
+    """Return a value as a Python literal. User input enters generated code only through this."""
     match value:
         case str():
             text = repr(str(value))
@@ -168,7 +167,7 @@ def quoted(names: Iterable[Any]) -> str:
 
 
 def kind_of(column: pd.Series[Any]) -> Kind:
-    """Return what a column holds."""
+    """Return a column's type."""
     import pandas as pd
 
     if isinstance(column.dtype, pd.CategoricalDtype):

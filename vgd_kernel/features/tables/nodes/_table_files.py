@@ -1,4 +1,4 @@
-"""What *read table* and *write table* share: where the file is, and who may reach it there."""
+"""File locations for the nodes that read and write tables: S3 settings, paths, ``{date}``."""
 
 from __future__ import annotations
 
@@ -74,13 +74,13 @@ class TableFileNode(NodeWithCredentials):
 
 
 def separator_of(text: str) -> str:
-    """Return the character that a person means: a tab for ``tab``; empty when there is none."""
+    """Parse a separator field, such as ``tab``; return "" if it is invalid."""
     separator = _SEPARATOR_WORDS.get(text.strip().lower(), text.strip() or text)
     return separator if len(separator) == 1 and separator not in '"\r\n\0\\' else ""
 
 
 def name_of(path: str, msg: Mapping[str, Any]) -> str:
-    """Return the name in the form, else the message's; Explorer copies it with quotation marks."""
+    """Return the form's or the message's file name, without Windows Explorer's quotes."""
     name = path or msg.get("filename") or ""
     return str(name).strip().strip('"')
 

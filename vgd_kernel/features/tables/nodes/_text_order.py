@@ -1,7 +1,7 @@
-"""Texts in the order of a dictionary: case and accents count only where all else is equal.
+"""Generates code that sorts strings in dictionary order; case and accents only break ties.
 
-It is the same on every machine, and so follows no one language: Ä stands with A, as in German or
-French, not behind Z, as in Swedish.
+The order is the same on every machine, so it follows no locale: Ä sorts with A, as in German or
+French, not after Z, as in Swedish.
 """
 
 from __future__ import annotations
@@ -37,15 +37,15 @@ def _rank_helper(table: Table, names: Sequence[str]) -> str:
 def sorted_rows(
     table: Table, keys: Sequence[tuple[str, bool, str]], *, ignores_case: bool = False
 ) -> str:
-    """Return the code of the sorted table; what is sorted in another form is a column meanwhile.
+    """Return the code of the sorted table, using temporary columns for computed sort keys.
 
     Args:
-        table: What is sorted.
-        keys: For each column its name, whether it ascends, and its field.
-        ignores_case: Texts that differ only in case are equal.
+        table: The table to sort.
+        keys: Each column's name, whether it is ascending, and its form field.
+        ignores_case: Strings that differ only in case are equal.
 
     Raises:
-        FieldError: A column is not there.
+        FieldError: A column is missing.
     """
     ascending: dict[str, bool] = {}
     stand_ins: dict[str, str] = {}
@@ -59,7 +59,7 @@ def sorted_rows(
         arguments = one_or_list(list(ascending))
         if not all(ascending.values()):
             arguments += f", ascending={one_or_list(list(ascending.values()))}"
-        if len(ascending) == 1:  # by several columns pandas always sorts so
+        if len(ascending) == 1:  # a multicolumn sort is always stable
             arguments += ', kind="stable"'
         code += f".sort_values({arguments})"
     return code + (f".drop(columns={one_or_list(list(stand_ins))})" if stand_ins else "")

@@ -1,4 +1,4 @@
-"""Summarizes warnings that repeat."""
+"""Warnings of table nodes: summarizes repeated ones, and reports data left when a job ends."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The anomaly node: tells unusual numbers of a stream from usual ones."""
+"""The anomaly node: detects outliers in a stream of numbers or in a table."""
 
 from __future__ import annotations
 
@@ -117,7 +117,6 @@ class Anomaly(StreamNode):
         return {"method": "fixed", "alarms": "value", **raw} if is_old else dict(raw)
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         suppressed = count(1)
 
         def handle(msg: Message, series: Series, time_s: float, value: float) -> None:
@@ -214,7 +213,7 @@ class Anomaly(StreamNode):
 
 
 def _begins_episode(episode: dict[str, Any], reason: str | None) -> bool:
-    """Track the episode; crossing a limit is news even while one is under way."""
+    """Track the episode; crossing a limit raises a new alarm even during an episode."""
     if reason is None:
         episode["normal"] = episode.get("normal", 0) + 1
         if episode["normal"] >= EPISODE_GAP:

@@ -1,4 +1,4 @@
-"""The append tables node: any number of tables, one below the other."""
+"""The append tables node: concatenates the rows of any number of tables."""
 
 from __future__ import annotations
 
@@ -93,7 +93,6 @@ class Rounds:
     """
 
     def __init__(self) -> None:
-        """Start with no tables."""
         self.is_doubtful = self._goes_by_id = False
         self._waiting: list[tuple[str, float, Message]] = []
 
@@ -125,7 +124,7 @@ class Rounds:
         return [each for _, _, each in taken]
 
     def holds(self, msg: Message) -> bool:
-        """Tell whether a message is still waiting."""
+        """Return whether a message is still waiting."""
         return any(each is msg for _, _, each in self._waiting)
 
     def drop(self, msg: Message) -> None:

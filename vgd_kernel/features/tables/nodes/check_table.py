@@ -1,4 +1,4 @@
-"""The check table node: fails on a table that breaks a rule, or routes its bad rows aside."""
+"""The check table node: validates a table, and fails or routes its bad rows to output 2."""
 
 from __future__ import annotations
 

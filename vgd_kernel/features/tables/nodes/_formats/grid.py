@@ -1,4 +1,4 @@
-"""The table in rows that are all at hand: a sheet, or a text that is small or irregular."""
+"""Extracts the cells from in-memory rows: a sheet, or a small or irregular text file."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
 def describe(
     header: Header, names: list[str], rows: Sequence[Row], footer: int, reading: Reading
 ) -> None:
-    """Note the layout as the arguments that pandas has for it; `rows` ends as the file does."""
+    """Record the layout as pandas reader arguments; `rows` ends with the file's last rows."""
     reading.outline = Outline(
         header.start,
         max(map(len, rows[header.start :])),

@@ -1,4 +1,4 @@
-"""Where the table is among the rows of a text or a sheet: below titles."""
+"""Detects a table's header and footer among the rows of a text file or sheet."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, Ta
 
 Row = Sequence[Any]
 Merge = tuple[tuple[int, int], tuple[int, int]]
-"""Row and column of the first and of the last cell that a workbook shows as one."""
+"""Row and column of the first and last cell of a merged range."""
 
 END_ROWS = 100
-"""Rows at each end of a file in which the header and the footer are looked for."""
+"""Rows at each end of a file that are searched for the header and the footer."""
 
 _UNIT = re.compile(
     r"\[.*]|\(.*\)|[kmcµnMGh]?(?:[gmlstVAWNJK]|Wh|Hz|Pa|bar|mol)[²³23]?(?:/\w+)?|°.?|[-%€$£]"
@@ -31,12 +31,12 @@ SENTENCE_WORDS = 6
 
 @dataclass(frozen=True, slots=True)
 class Header:
-    """The names of a table and their place.
+    """A table's column names and the rows that hold them.
 
     Attributes:
-        start: Index of its first row, or of the first row of data when it has none.
-        height: Its rows, maybe 0.
-        names: One for each cell of its last row; empty where a column has none.
+        start: Index of its first row, or of the first data row if there is no header.
+        height: Its number of rows, possibly 0.
+        names: One per cell of its last row; empty for an unnamed column.
     """
 
     start: int
@@ -50,12 +50,12 @@ class Header:
 
 
 def filled(row: Row) -> list[int]:
-    """Return the places of the cells of a row that are not empty."""
+    """Return the indexes of a row's nonempty cells."""
     return [at for at, cell in enumerate(row) if not isinstance(cell, str) or cell.strip()]
 
 
 def is_value(cell: Any) -> bool:
-    """Tell whether a cell is a number or a date, and so hardly a name."""
+    """Return whether a cell is a number or a date, and so unlikely to be a name."""
     if not isinstance(cell, str):
         return True
     cell = cell.strip()
@@ -65,10 +65,10 @@ def is_value(cell: Any) -> bool:
 def find_header(
     rows: Sequence[Row], options: Options, reading: Reading, merges: Sequence[Merge] = ()
 ) -> Header:
-    """Return the header that the person has set, or the one that the first rows suggest.
+    """Return the configured header, or detect it from the first rows.
 
     Raises:
-        TableError: No cell has anything, or the row that was set is not there.
+        TableError: All cells are empty, or the configured row does not exist.
     """
     first = next((at for at, row in enumerate(rows) if filled(row)), None)
     if first is None:
@@ -107,7 +107,7 @@ def find_header(
 
 
 def _may_be_table(above: Sequence[Row], names: list[str]) -> bool:
-    """Tell whether the rows above a header may be more than titles, comments and labels."""
+    """Return whether the rows above a header may be more than titles, comments and labels."""
     for at, row in enumerate(above):
         places = filled(row)
         if len(places) < 2 or text_of(row[places[0]]).rstrip().endswith(":"):
@@ -119,7 +119,7 @@ def _may_be_table(above: Sequence[Row], names: list[str]) -> bool:
 
 
 def _report_guess(rows: Sequence[Row], start: int, end: int, reading: Reading) -> None:
-    """Say where names may be data, or data may be names."""
+    """Warn if the header may be data, or the first data row may be a header."""
     if start == end:
         text = f"Row {start + 1} looks like data, so the columns are numbered."
         words = [cell for cell in rows[start] if not is_value(cell) and cell.strip()]
@@ -141,7 +141,7 @@ def _report_guess(rows: Sequence[Row], start: int, end: int, reading: Reading) -
 
 
 def _holds_units(rows: Sequence[Row]) -> bool:
-    """Tell whether the first row has only short words above numbers, and little else: ``kg``."""
+    """Return whether the first row holds units: short words such as ``kg`` above numbers."""
     if len(rows) < 3:
         return False
     cells = {at: text_of(rows[0][at]).strip() for at in filled(rows[0])}
@@ -195,7 +195,7 @@ def is_comment(row: Row) -> bool:
 
 
 def _is_preamble(rows: Sequence[Row], places: list[list[int]], at: int, usual: int) -> bool:
-    """Tell whether a row that is nearly as wide as the table stands above it: ``Date: | today``."""
+    """Return whether a nearly full-width row precedes the table: ``Date: | today``."""
     below = next((down for down in range(at + 1, len(rows)) if places[down]), None)
     if below is None or len(places[at]) > 2:
         return False
@@ -220,7 +220,7 @@ def value_columns(rows: Sequence[Row]) -> set[int]:
 
 
 def _heads_values(row: Row, below: Sequence[Row]) -> bool:
-    """Tell whether a row has nothing but words, and some of them above numbers or dates."""
+    """Return whether a row has only words, some of them above numbers or dates."""
     places = filled(row)
     has_values = any(is_value(row[at]) for at in places)
     return not has_values and bool(value_columns(below) & set(places))
@@ -247,7 +247,7 @@ def _is_header(row: Row, below: Sequence[Row]) -> bool:
 
 
 def _is_scale(numbers: list[int], places: list[int], below: Sequence[Row]) -> bool:
-    """Tell whether numbers rise in even steps, as sizes do, and those of the rows below do not."""
+    """Return whether numbers rise in equal steps, like sizes, and the rows below do not."""
 
     def is_even(row: list[int]) -> bool:
         return (
@@ -262,7 +262,7 @@ def _is_scale(numbers: list[int], places: list[int], below: Sequence[Row]) -> bo
 
 
 def _spans(rows: Sequence[Row], upper: int, lower: int, merges: Sequence[Merge]) -> bool:
-    """Tell whether a row names groups of the columns of the row below it."""
+    """Return whether a row names groups of the columns in the row below it."""
     places, below = filled(rows[upper]), filled(rows[lower])
     if not places or not below or is_comment(rows[upper]) or places == below[:1]:
         return False  # a title stands alone, at the left
@@ -274,7 +274,7 @@ def _spans(rows: Sequence[Row], upper: int, lower: int, merges: Sequence[Merge])
 
 
 def _continues(rows: Sequence[Row], at: int, merges: Sequence[Merge]) -> bool:
-    """Tell whether the row below a header is more of it."""
+    """Return whether the row below a header is part of the header."""
     if any(top < at <= bottom for (top, _), (bottom, _) in merges):
         return True
     upper, lower = filled(rows[at - 1]), filled(rows[at])
@@ -306,7 +306,7 @@ def _name(cell: Any) -> str:
 
 
 def column_names(header: Header, reading: Reading) -> list[str]:
-    """Return the names as the table has them, each once."""
+    """Return unique column names, noting any that were renamed."""
     names = unique_names(header.names)
     for old, new in zip(header.names, names, strict=True):
         if old and old != new:

@@ -11,5 +11,5 @@ _CODE_NAME = re.compile(
 
 
 def is_code_name(name: object) -> bool:
-    """Tell whether a column is named like one of identifiers: ``customerId``, ``postcode``."""
+    """Return whether a column name suggests identifiers: ``customerId``, ``postcode``."""
     return bool(_CODE_NAME.search(re.sub(r"([a-z])([A-Z])", r"\1 \2", str(name)).lower()))

@@ -1,4 +1,4 @@
-"""Numbers as they are written anywhere: ``1.234,5``, ``1 234.5``, ``(12)``, ``3 €``, ``4 %``."""
+"""Parses numbers in many locales: ``1.234,5``, ``1 234.5``, ``(12)``, ``3 €``, ``4 %``."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _SHAPE = re.compile(
     rf"[-)]?[{SPACES}]*(?:{UNIT})?[-)]?|[-+]?[iI]nf(?:inity)?"
 )
 _CODE = r"^-?0\d+$|^\+\d{8,}$"
-"""Digits that are no number: a postcode, a telephone."""
+"""Digits that are not a quantity: a postal code or a phone number."""
 
 _PHONE = rf"^\+(?:\d[{SPACES}]?){{8,}}$"
 _SET_TYPE = "Set the column type to text or number"
@@ -38,26 +38,26 @@ _BARE_EXPONENT = r"^\d+[eE]\d+$"
 
 
 class NotNumbersError(Exception):
-    """A column of digits has to stay text; the argument says why, unless that is plain."""
+    """A column of digits must stay text; the message, if any, says why."""
 
 
 def looks_like_number(text: str) -> bool:
-    """Tell whether a cell could be a number in some country."""
+    """Return whether a cell could be a number in some locale."""
     return len(text) < 60 and _SHAPE.fullmatch(text) is not None
 
 
 def matches(texts: Any, pattern: str) -> Any:
-    """Return where a regular expression finds something; false in empty cells."""
+    """Return a mask of the cells that match a regular expression; false for nulls."""
     return pc.match_substring_regex(texts, pattern).fill_null(False)
 
 
 def count(mask: Any) -> int:
-    """Return how many are true."""
+    """Return the number of true values."""
     return int(pc.sum(mask).as_py() or 0)
 
 
 def whole_numbers(texts: Any) -> Any:
-    """Return a column of nothing but plain whole numbers as such, else None; it is fast."""
+    """Fast path: parse a column of only plain integers; otherwise return None."""
     try:
         values = texts.cast(pa.int64())
     except pa.ArrowInvalid:
@@ -66,7 +66,7 @@ def whole_numbers(texts: Any) -> Any:
 
 
 def plain_fractions(texts: Any, decimal: str) -> Any:
-    """Return a column of nothing but plain numbers as floats, else None; it is fast."""
+    """Fast path: parse a column of only plain numbers as floats; otherwise return None."""
     if decimal != ".":
         if count(pc.match_substring(texts, ".")):
             return None
@@ -79,7 +79,7 @@ def plain_fractions(texts: Any, decimal: str) -> Any:
 
 
 def _has_prefix(texts: Any, pattern: str) -> bool:
-    """Tell whether one of the cells that begin with a zero or a sign matches."""
+    """Return whether a cell that begins with a zero or a sign matches a pattern."""
     for chunk in (chunk for chunk in texts.chunks if chunk.null_count < len(chunk)):
         _, offsets, data = chunk.buffers()
         starts = np.frombuffer(offsets, np.int64, len(chunk) + 1, chunk.offset * 8)
@@ -111,18 +111,18 @@ def _rounded_cell(texts: Any, values: Any) -> str:
 
 
 def read_numbers(texts: Any, decimal: str, *, is_forced: bool) -> tuple[Any, Rule]:
-    """Return the numbers of a column, with nothing where a cell is none.
+    """Parse a column as numbers; invalid cells become null.
 
     Args:
-        texts: The cells, trimmed.
-        decimal: The decimal mark; empty: the one that more cells need.
-        is_forced: The person has said that these are numbers.
+        texts: The trimmed cells.
+        decimal: The decimal separator; if empty, the one that fits more cells.
+        is_forced: The user set the type to number.
 
     Returns:
-        The values, or None when the cells fit both marks (`Rule.doubt`); and how they were read.
+        The values, or None if both separators fit (`Rule.doubt`), and the parsing rule.
 
     Raises:
-        NotNumbersError: They are codes, too long, or in different units.
+        NotNumbersError: The cells are codes, too long, or in different units.
     """
     rule = Rule("number")
     if count(matches(texts, r"[^-+\d.,]|\d[.,]?-$")):

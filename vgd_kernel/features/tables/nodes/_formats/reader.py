@@ -1,4 +1,4 @@
-"""All files behind a name as one table."""
+"""Entry point of the table reader: reads all files at a location into one table."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ def read_table(location: str | bytes, options: Options) -> Reading:
 
 
 def read_parts(location: str | bytes, options: Options) -> list[Part]:
-    """Return the table of each file; what one leaves in doubt, the others may settle.
+    """Read each file, using the other files to resolve ambiguous notation.
 
     Raises:
-        TableError: One cannot be read.
+        TableError: A file cannot be read.
     """
     parts: list[Part] = []
     try:
@@ -69,7 +69,7 @@ def _read(source: Source, options: Options) -> Reading:
 
 
 def _in_accord(parts: list[Part], options: Options) -> list[Part]:
-    """Read those files again whose columns would have other types than in the other files."""
+    """Reread the files whose column types disagree with the other files."""
     settled: dict[str, Any] = {}
     for key, name in (("decimal", "decimal"), ("dateOrder", "date_order")):
         if len(guesses := {part.guesses.get(key) for _, part in parts} - {None}) == 1:

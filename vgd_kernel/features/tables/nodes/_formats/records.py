@@ -1,4 +1,4 @@
-"""Files that name their columns themselves: JSON, JSON Lines and SQLite."""
+"""Readers for formats with named fields: JSON, JSON Lines and SQLite."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ _SHAPES = "a list of objects, an object of lists, or a list of lists"
 
 
 def read_json(path: Path, options: Options, reading: Reading) -> Cells:
-    """Return the rows of a JSON text, or of one with a row on each line.
+    """Read JSON or JSON Lines.
 
-    Objects within a row become columns such as ``address.city``.
+    Nested objects become columns such as ``address.city``.
 
     Raises:
-        TableError: It is no JSON, or holds no table.
+        TableError: The file is not JSON, or holds no table.
     """
     data = path.read_bytes()
     encoding = encoding_of(data, options.encoding, is_whole=True)
@@ -120,7 +120,7 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
 
 
 def _tables(value: Mapping[str, Any], above: tuple[str, ...] = ()) -> Iterator[tuple[str, Any]]:
-    """Yield the lists of objects in an object, as answers of web services have them."""
+    """Yield the lists of objects nested in an object, as in API responses."""
     for key, item in value.items():
         if isinstance(item, list) and item and isinstance(item[0], dict):
             yield ".".join((*above, key)), ((*above, key), item)
@@ -161,7 +161,7 @@ def _of_objects(rows: list[dict[str, Any]], numbers: Sequence[int]) -> Cells:
 
 
 def read_database(path: Path, options: Options, reading: Reading) -> Cells:
-    """Return the table or view of an SQLite file that is set, else its first table.
+    """Read the configured table or view of a SQLite file, or else its first table.
 
     Raises:
         TableError: It has no such table, or is damaged.

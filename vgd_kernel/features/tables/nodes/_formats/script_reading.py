@@ -22,28 +22,28 @@ from vgd_kernel.features.tables.nodes._helpers.notation import (
 from vgd_kernel.features.tables.nodes._helpers.strings import as_strings, text_is_object
 
 NOTHING = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
-"""What programs and statisticians write for no value. Among texts it is a text: NA is Namibia."""
+"""Common markers for a missing value. Text columns keep them: NA is Namibia."""
 
 EXCUSES = frozenset({
     "n/a", "n.a.", "k.a.", "?", "..", "...", "--", "#n/a", "#nv", "#div/0!", "#value!", "#wert!",
     "#ref!", "#num!", "#name?", "missing",
 })  # fmt: skip
-"""Likewise, but somebody should know of them."""
+"""Markers for a missing value that deserve a warning."""
 
 TOTAL = (
     r"(?i)^\W*(?:(?:grand|sub)[ -]?)?(?:totals?|sum|summe|gesamt(?:summe|ergebnis)?|insgesamt|"
     r"zwischensumme|ergebnis|total g[eé]n[eé]ral|totale|totaal|somme|suma|summa|razem|celkem|"
     r"итого|всего|合计|合計|总计)(?:[ :(].{0,24})?$"
 )
-"""How the first cell of a total row reads."""
+"""Matches the label of a total row."""
 
 MEAN = r"(?i)^(?:average|mean|mittelwert|durchschnitt|moyenne):?$"
 DURATION = r"^-?(?:(?:2[5-9]|[3-9]\d|\d{3,}):[0-5]\d:[0-5]\d|\d+ days?,? \+?\d+:\d\d|P-?\d+DT\d)"
-"""How a cell begins that cannot be a time of day."""
+"""Matches the start of a duration that cannot be a time of day."""
 
 MONTH = r"^(?:0?[1-9]|1[0-2])\.(?:19|20)\d\d$|^(?:19|20)\d\d\.(?:0[1-9]|1[0-2])$"
 SPELLED = r"^\+|\d\s\d|\.\d+0$"
-"""What a code loses as a number: version 1.10 is not 1.1."""
+"""Matches codes that would change as numbers: version 1.10 is not 1.1."""
 
 
 def require(condition: object, problem: str) -> None:
@@ -65,7 +65,7 @@ def require_not_utf8(path: str) -> None:
 
 
 def row_text(row: Any) -> str:
-    """Return the cells of a row as one text."""
+    """Join the cells of a row into one string."""
     cells = ("" if pd.isna(cell) else str(cell).strip() for cell in row)
     return "|".join(cell.removesuffix(" 00:00:00") for cell in cells).rstrip("|")
 
@@ -76,7 +76,7 @@ def row_shape(row: Any) -> str:
 
 
 def may_be_footer(row: Any) -> bool:
-    """Tell whether a last row looks like a total or a note."""
+    """Return whether a last row looks like a total or a note."""
     cells = row_shape(row).split("|")
     first, *others = [cell for cell in cells if cell] or [""]
     is_total = re.match(TOTAL, first) or re.match(MEAN, first) or (not cells[0] and "0" in first)
@@ -118,7 +118,7 @@ def require_total(figure: float, total: pd.Series) -> None:
 
 
 def present(cells: pd.Series) -> pd.Series:
-    """Return trimmed texts, without those that mean "no value"."""
+    """Return trimmed strings, without the markers for a missing value."""
     cells = as_strings(cells).str.strip()
     return cells.mask(cells.str.lower().isin({"", *NOTHING, *EXCUSES}))
 
@@ -130,14 +130,14 @@ def narrowed(values: pd.Series) -> pd.Series:
 
 
 def has_only_values(cells: pd.Series) -> bool:
-    """Tell whether texts all look like numbers, dates or booleans, and none like a code."""
+    """Return whether strings all look like numbers, dates or booleans, and none like a code."""
     cells = present(cells).dropna()
     values = cells.str.fullmatch(r"(?i)[-+(€$£ ]*\d[-+\d.,/:'etz €%)]*|true|false")
     return bool(len(cells) and values.all() and not cells.str.fullmatch(r"0\d+").any())
 
 
 def as_texts(cells: pd.Series, *, is_set: bool = False, is_exact: bool = False) -> pd.Series:
-    """Return trimmed texts, without the apostrophe that guards a formula."""
+    """Return trimmed strings, without the apostrophe that escapes a formula."""
     require(is_set or not has_only_values(cells), f"Column {cells.name!r} is no longer text")
     cells = as_strings(cells)
     if not is_exact:
@@ -149,7 +149,7 @@ def as_texts(cells: pd.Series, *, is_set: bool = False, is_exact: bool = False) 
 def as_numbers(
     cells: pd.Series, decimal: str = ".", *, sure: str = "", unit: str = "", is_set: bool = False
 ) -> pd.Series:
-    """Return numbers. The marks in `sure` are not in doubt before three digits, as in 1.234."""
+    """Parse numbers. Separators in `sure` are unambiguous before three digits, as in 1.234."""
     cells = present(cells)
     if unit == "%":
         require_cells(cells, cells.str.endswith("%") | cells.eq("0"), "a percentage")
@@ -182,7 +182,7 @@ def plain_codes(cells: pd.Series) -> pd.Series:
 
 
 def local_times(cells: pd.Series, moments: pd.Series) -> pd.Series:
-    """Return what the clock showed at moments in UTC, by the offsets that end their texts."""
+    """Convert UTC timestamps to local times, using the offsets at the end of their strings."""
     ends = as_strings(cells).str.replace(r"^.*?([-+]\d\d)?:?(\d\d)?$", r"\1\2", regex=True)
     minutes = {
         end: int(end[:3]) * 60 + int(end[0] + (end[3:] or "0"))
@@ -219,7 +219,7 @@ def as_dates(
 
 
 def read_durations(cells: pd.Series) -> pd.Series:
-    """Return the durations of texts such as 7:30, 30:00:00 and 1 day, 6:00:00."""
+    """Parse durations such as 7:30, 30:00:00 and 1 day, 6:00:00."""
     cells = cells.str.replace(r"^(-?\d+:\d\d)$", r"\1:00", regex=True)
     shape = r"-?(?:\d{1,5} days?,? \+?)?\d{1,6}:[0-5]\d:[0-5]\d(?:\.\d{1,6})?|P-?\d+DT[\d.HMS]+"
     cells = cells.where(cells.str.fullmatch(shape, na=False))
@@ -235,7 +235,7 @@ def as_durations(cells: pd.Series, *, is_set: bool = False) -> pd.Series:
 
 
 def as_booleans(cells: pd.Series, words: dict[str, bool]) -> pd.Series:
-    """Return what the words mean."""
+    """Map words to booleans."""
     cells = present(cells).str.lower()
     require_cells(cells, cells.isin(words), " or ".join(words))
     return narrowed(cells.map(words).astype("boolean"))
@@ -263,7 +263,7 @@ def flat_row(row: dict[str, Any], prefix: str = "") -> dict[str, Any]:
 
 
 def from_arrow(table: Any) -> pd.DataFrame:
-    """Return an Arrow table in which integers and booleans stay such beside empty cells."""
+    """Convert an Arrow table, preserving integers and booleans in columns with nulls."""
     frame: pd.DataFrame = table.to_pandas(use_threads=len(table) > 50_000)
     for name, cells in zip(table.column_names, table.columns, strict=True):
         kind = str(cells.type)
@@ -275,7 +275,7 @@ def from_arrow(table: Any) -> pd.DataFrame:
 
 
 def in_order(paths: list[str]) -> list[str]:
-    """Return paths as people count: 2.csv before 10.csv."""
+    """Sort paths in natural order: 2.csv before 10.csv."""
     return sorted(paths, key=lambda path: re.sub(r"\d+", lambda n: n[0].zfill(20), path))
 
 

@@ -18,8 +18,8 @@ from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not
 from vgd_kernel.features.tables.stored_times import with_stored_time_format
 
 FORMULA = r"^('*[=+\-@\t\r])"
-"""How a cell begins that a spreadsheet would calculate (OWASP, "CSV Injection"), or that has been
-guarded already. An apostrophe goes before it, which *read table* takes away again."""
+"""Matches the start of a cell that a spreadsheet would evaluate (OWASP, "CSV Injection"), or that
+is already escaped. It is prefixed with an apostrophe, which *read table* removes."""
 
 GUARD = r"'\1"
 
@@ -30,7 +30,7 @@ _EXACT_IN_EXCEL = 10**15
 
 
 def plain(frame: pd.DataFrame) -> pd.DataFrame:
-    """Return a table whose index is no data and whose names are texts."""
+    """Return a table with a named index as columns, and with string column names."""
     names = [name for name in frame.index.names if name is not None]
     frame = frame.reset_index(drop=all(name in frame.columns for name in names))
     parts = (name if isinstance(name, tuple) else (name,) for name in frame.columns)
@@ -97,7 +97,7 @@ def json_text(frame: pd.DataFrame, *, lines: bool = False) -> str:
 
 
 def write_text(text: str, path: str | Path, encoding: str = "utf-8") -> None:
-    """Write a text, compressed if the file's name says so."""
+    """Write text, compressed if the file extension calls for it."""
     with get_handle(path, "wb", compression="infer", is_text=False) as file:
         file.handle.write(text.encode(encoding))
 
@@ -154,7 +154,7 @@ def refuse_other_sheets(path: str, title: str) -> None:
 
 
 def write_workbook(frame: pd.DataFrame, path: Any, title: str, epoch: Any = None) -> None:
-    """Write one sheet, ready to be read: bold names that stay in view, columns wide enough."""
+    """Write one sheet with a bold, frozen header and fitted column widths."""
     from openpyxl import Workbook
     from openpyxl.cell import WriteOnlyCell
     from openpyxl.cell.cell import ILLEGAL_CHARACTERS_RE
@@ -199,7 +199,7 @@ def write_workbook(frame: pd.DataFrame, path: Any, title: str, epoch: Any = None
 
 
 def for_excel(column: pd.Series) -> list[Any]:
-    """Return cells that Excel keeps as they are; it has no time zones and 15 digits."""
+    """Return cells that Excel preserves; it has no time zones and only 15 digits."""
     if column.dtype.kind == "M":
         column = column.dt.tz_localize(None)
         if column.dt.normalize().equals(column):

@@ -1,4 +1,4 @@
-"""Splits a text into rows, by the separator that makes a table of it."""
+"""Detects the separator and quoting of delimited text, and splits the text into rows."""
 
 from __future__ import annotations
 
@@ -19,24 +19,24 @@ if TYPE_CHECKING:
     from _csv import Reader
 
 USUAL = "\t;|,"
-"""Where several fit, the earlier one is the less likely to be part of a cell."""
+"""Common separators, in order of preference: earlier ones are rarer inside cells."""
 
 RARE = "\x1f\x01¦~^: "
-"""These count only where every row has the same number of them."""
+"""Separators that are accepted only if every row has the same number of them."""
 
 _DECLARATION = re.compile(r'(?i)"?sep=(.)"?[;,\t]*(?=[\r\n])')
 
 
 @dataclass(frozen=True, slots=True)
 class Dialect:
-    """How cells are written.
+    """The CSV dialect of a file.
 
     Attributes:
-        separator: Between them.
-        quote: Around those that hold a separator; empty: nothing.
-        escape: Before a quotation mark within a cell; empty: that is doubled.
+        separator: The delimiter.
+        quote: The quote character; empty for none.
+        escape: Escapes a quote within a cell; empty if quotes are doubled.
         is_padded: Spaces follow the separator.
-        stray_line: The first line with a quotation mark that is out of place; 0: none.
+        stray_line: The first line with a misplaced quote; 0 for none.
     """
 
     separator: str
@@ -47,7 +47,7 @@ class Dialect:
 
 
 def dialect_of(text: str, options: Options) -> Dialect:
-    """Return the dialect of a text; Excel's line ``sep=;`` is taken at its word."""
+    """Detect the dialect of a text, honoring Excel's ``sep=;`` line."""
     sample = text[: 256 * 1024]
     quote = '"' if options.is_quoted else ""
     if quote and '"' not in sample and re.search(r"(?m)^'[^'\n]*'[,;\t|]'", sample):
@@ -91,7 +91,7 @@ def _separator(sample: str, quote: str) -> str:
 
 
 def _is_spaced(lines: list[str]) -> bool:
-    """Tell whether spaces part columns that have a title above them, or no header."""
+    """Return whether spaces separate columns that follow a title or have no header."""
     width = len(lines[len(lines) // 2].split())
     body = list(itertools.dropwhile(lambda line: len(line.split()) != width, lines))
     rows = [line.split() for line in body]
@@ -120,7 +120,7 @@ def _reader(text: str, dialect: Dialect, *, is_strict: bool = False) -> Reader:
 
 
 def split(text: str, dialect: Dialect) -> tuple[list[list[str]], Dialect]:
-    """Return all rows, and the dialect that it took.
+    """Return all rows, and the dialect that parsed them.
 
     Raises:
         TableError: A quotation mark is not closed, so that a cell would swallow the rows below.
@@ -164,7 +164,7 @@ def _split(text: str, dialect: Dialect, *, is_strict: bool) -> tuple[list[list[s
 
 
 def first_rows(text: str, dialect: Dialect, most: int) -> tuple[list[list[str]], list[int]]:
-    """Return the rows of the beginning of a text, and how many lines lie above the end of each."""
+    """Return the first rows of a text, and the line number at which each ends."""
     reader, rows, lines = _reader(text, dialect), [], []
     try:
         for row in itertools.islice(reader, most):

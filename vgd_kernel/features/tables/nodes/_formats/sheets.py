@@ -167,7 +167,7 @@ def _format_id(book: _Package, code: str) -> int:
 
 
 def _index(book: _Package, tag: str, item: Any) -> str:
-    """Return the place of a font or style in the workbook's list, to which it is added once."""
+    """Return the index of a font or style in the workbook's list, adding it if needed."""
     parent = book.find(_STYLES, tag)[0]
     items = [each.toxml() for each in parent.childNodes if each.nodeType == each.ELEMENT_NODE]
     if item.toxml() not in items:

@@ -1,4 +1,4 @@
-"""The files behind a name: one file, a folder, a pattern, an address, an archive."""
+"""Resolves a location to local files: a file, folder, glob pattern, URL or archive."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ SUFFIXES: dict[str, Format] = {
 }  # fmt: skip
 
 MOST_BYTES = 4 * 2**30
-"""Of a file that is fetched or unpacked."""
+"""Size limit of a downloaded or decompressed file."""
 
 MOST_FILES = 10_000
 TIMEOUT_S = 60
@@ -50,9 +50,9 @@ class Source:
     """A file to read.
 
     Attributes:
-        name: As people know it.
-        path: Where its bytes are on this machine, unpacked.
-        origin: Its path or address, as pandas would be given it.
+        name: Its name in messages.
+        path: The local, decompressed file.
+        origin: Its path or URL, as passed to pandas.
     """
 
     name: str
@@ -61,26 +61,26 @@ class Source:
 
 
 def suffix_of(name: str) -> str:
-    """Return how a name ends, apart from the suffix of a packer: ``.csv`` for ``A.CSV.gz``."""
+    """Return the extension, ignoring a compression suffix: ``.csv`` for ``A.CSV.gz``."""
     return PurePosixPath(_PACKED_SUFFIX.sub("", name)).suffix.lower()
 
 
 def without_secrets(location: str) -> str:
-    """Return an address without its password and its query, which may hold a token."""
+    """Return a URL without its password and its query, which may hold a token."""
     return re.sub(r"(?<=://)[^/]*@|\?.*", "", location) if _ADDRESS.match(location) else location
 
 
 def sources_of(location: str | bytes, scratch: Path, options: Options) -> Iterator[Source]:
-    """Yield the files in the order of their names; each is fetched when it is asked for.
+    """Yield a location's files sorted by name, downloading each lazily.
 
     Args:
-        location: Their name, or the content of one.
-        scratch: An empty folder for what is fetched or unpacked.
-        options: Say how S3 is reached, and hear of the progress.
+        location: A path, pattern or URL, or a file's content.
+        scratch: An empty folder for downloaded and decompressed files.
+        options: Provide the S3 settings and the progress callback.
 
     Raises:
-        TableError: There is none, or it cannot be had.
-        OSError: It cannot be read.
+        TableError: No file matches, or a download fails.
+        OSError: A file cannot be read.
     """
     if isinstance(location, bytes):
         files: Iterable[Source] = [_saved("the message", "", [location], scratch, options)]
@@ -95,7 +95,7 @@ def sources_of(location: str | bytes, scratch: Path, options: Options) -> Iterat
 
 
 def local_files(location: str, guard: Guard) -> list[Path]:
-    """Return the files behind a name, a folder or a pattern.
+    """Return the local files that a path, folder or pattern refers to.
 
     Raises:
         TableError: There is none.
@@ -143,7 +143,7 @@ def _nothing_at(location: str, path: Path, guard: Guard) -> TableError:
 
 
 def _tables(names: Iterable[str]) -> list[str]:
-    """Return those of a folder's files that are tables; a .txt beside others is a note."""
+    """Select a folder's table files; .txt files count only if there are no others."""
     tables = [
         name
         for name in _in_order(names)
@@ -153,7 +153,7 @@ def _tables(names: Iterable[str]) -> list[str]:
 
 
 def _in_order(names: Iterable[str]) -> list[str]:
-    """Return names as people count, 2 before 10, without hidden files and Excel's locks."""
+    """Sort names in natural order, without hidden files and Excel's lock files."""
     shown = [name for name in names if not Path(name).name.startswith((".", "~$", "_"))]
     if len(shown) > MOST_FILES:
         raise TableError(f"{len(shown):,} files match; the limit is {MOST_FILES:,}.")
@@ -182,10 +182,10 @@ def _download(url: str, scratch: Path, options: Options) -> Source:
 
 
 def file_system(url: str, protocol: str, options: Options) -> tuple[Any, str]:
-    """Return fsspec's file system for an address, and the path in it.
+    """Return fsspec's file system for a URL, and the path in it.
 
     Raises:
-        TableError: The package for this kind of address is not installed.
+        TableError: The package for this protocol is not installed.
     """
     import fsspec
 
@@ -239,7 +239,7 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
         raise
     except FileNotFoundError:
         raise TableError(f"No table was found at {shown}. Check the URL.") from None
-    except Exception as error:  # each file system has errors of its own
+    except Exception as error:  # each file system raises different errors
         raise TableError(
             f"Could not read {shown} ({error}). Check the URL, the endpoint and the credentials."
         ) from error

@@ -1,4 +1,4 @@
-"""What is asked of a reading, and what comes of it."""
+"""The table reader's input (`Options`) and result (`Reading`), and its error messages."""
 
 from __future__ import annotations
 
@@ -21,36 +21,35 @@ _QUOTED_CHARACTERS = 40
 
 
 class TableError(FieldError):
-    """A file cannot be read as a table, or a table not be written."""
+    """A table file cannot be read or written; ``field`` is the form field to fix."""
 
     def __init__(self, text: str, *, field: str = "path") -> None:
-        """Keep the text, and the field of the form that can mend it."""
         super().__init__(text, field=field)
 
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """What a person has set; what is empty or None is guessed.
+    """The reader's settings; empty or None values are detected.
 
     Attributes:
-        format: Of the files.
-        encoding: Of text files; a byte order mark counts before it.
-        separator: One character; a space stands for any run of spaces.
-        is_quoted: Quotation marks enclose cells, and are no part of them.
-        decimal: The decimal mark; every other mark between digits groups thousands.
-        date_order: Of day, month and year in a date that does not begin with four digits.
-        header_row: Number of the first row of the header, from 1; 0: there is none.
-        header_rows: How many rows the header has.
-        footer_rows: How many rows at the end are left out, empty ones not counted.
+        format: The file format.
+        encoding: The text encoding; a byte order mark overrides it.
+        separator: One character; a space matches any run of spaces.
+        is_quoted: Quotes enclose cells and are not part of them.
+        decimal: The decimal separator; any other mark between digits separates thousands.
+        date_order: The field order in a date that does not begin with four digits.
+        header_row: The 1-based number of the first header row; 0 for no header.
+        header_rows: The number of header rows.
+        footer_rows: The number of nonempty rows to skip at the end.
         sheet: Sheet of a workbook, table of a database, or key of a JSON object.
-        types: By column.
-        is_strict: A cell or row that does not fit is an error, not a warning.
+        types: Types by column name.
+        is_strict: An invalid cell or row is an error, not a warning.
         joins_columns: Files may have different columns.
-        file_column: Name of a column that gets the name of each row's file.
-        most_rows: A preview may stop after so many.
+        file_column: The name of an added column with each row's file name.
+        most_rows: A row limit for previews.
         storage: Arguments of fsspec's file system for S3.
-        guard: Is asked about each file and host.
-        progress: Gets what is going on, for people; what it raises ends the reading.
+        guard: Checks access to each file and host.
+        progress: Receives progress messages; raising from it aborts the read.
     """
 
     format: Format = ""
@@ -75,24 +74,24 @@ class Options:
 
 @dataclass(slots=True)
 class Rule:
-    """How the cells of a column became its values.
+    """The parsing rule that turned a column's cells into values.
 
     Attributes:
-        kind: What it holds; ``native``: the file has said so itself.
-        steps: Regular expressions with their replacements, applied to the texts first.
-        decimal: The decimal mark, where a cell has one or groups its digits.
-        thousands: The marks that group digits.
+        kind: The column's type; ``native`` if the file declares it.
+        steps: Regular expressions with replacements, applied to the strings first.
+        decimal: The decimal separator, if a cell has one or groups its digits.
+        thousands: The thousands separators.
         unit: The currency or percent sign beside the numbers.
         is_percent: The numbers were divided by 100.
-        formats: Of dates, as ``strptime`` takes them.
-        order: Of day and month, where the formats have an order that could be another.
-        blanks: Texts that were left out as no value.
-        words: Of booleans, in small letters.
-        has_own_values: Some cells were numbers, dates or booleans of the file's own.
-        is_mixed: Values had to be made of those, or of texts beside them.
-        doubt: The field that has to be set before the column can be more than text.
-        is_settled: Other columns have settled such a doubt.
-        caveat: A warning about the values, which goes on from the column's name.
+        formats: The ``strptime`` formats of dates.
+        order: The day and month order, if the formats could have another.
+        blanks: Strings that were treated as missing.
+        words: Maps lowercase words to booleans.
+        has_own_values: Some cells were natively typed numbers, dates or booleans.
+        is_mixed: Those cells, or strings among them, had to be converted.
+        doubt: The field that must be set before an ambiguous column can be parsed.
+        is_settled: Other columns resolved that ambiguity.
+        caveat: A warning about the values, to follow the column's name.
     """
 
     kind: Literal["text", "number", "date", "boolean", "duration", "native"] = "text"
@@ -114,14 +113,14 @@ class Rule:
 
 @dataclass(slots=True)
 class Outline:
-    """What surrounds the data in a text or a sheet; exported code checks that it is still there.
+    """The rows around the data of a text or sheet, which exported code verifies.
 
     Attributes:
-        start: How many rows are above the header.
-        width: Cells of the widest row.
-        header: Its rows.
-        footer: The rows that were skipped at the end, without the empty ones.
-        totals: ``sum`` or ``mean`` by column, where the first of those rows has that figure.
+        start: The number of rows above the header.
+        width: The number of cells in the widest row.
+        header: The header rows.
+        footer: The nonempty rows that were skipped at the end.
+        totals: ``sum`` or ``mean`` by column, where the first footer row has that value.
     """
 
     start: int = 0
@@ -133,21 +132,21 @@ class Outline:
 
 @dataclass(slots=True)
 class Reading:
-    """What was found in a file, filled in while it is read.
+    """The result of reading a file, filled in as the reader proceeds.
 
     Attributes:
-        frame: The table, at the end.
-        guesses: By field of the form, what was taken for it.
-        sheets: What else could be read of the file.
-        notes: What was left out or changed on purpose, a sentence each.
-        warnings: What did not fit or could not be told, a sentence each.
-        rules: By column.
-        arguments: For pandas's own reader of the format.
-        outline: Of a text or a sheet.
-        irregularity: Why no plain call of pandas gives the same table; empty when one does.
-        has_empty_rows: Rows of empty cells were left out between the others.
-        is_cut: It has stopped at `Options.most_rows`.
-        files: Names of the files that were read.
+        frame: The table; set last.
+        guesses: The detected settings, by form field.
+        sheets: The sheets or tables in the file.
+        notes: Sentences about deliberate omissions and changes.
+        warnings: Sentences about invalid or ambiguous data.
+        rules: Parsing rules by column.
+        arguments: Arguments for pandas' reader of the format.
+        outline: The rows around the data of a text or sheet.
+        irregularity: Why no plain pandas call gives the same table; empty if one does.
+        has_empty_rows: Empty rows between data rows were skipped.
+        is_cut: Reading stopped at `Options.most_rows`.
+        files: The names of the files that were read.
     """
 
     frame: pd.DataFrame = field(init=False)

@@ -1,4 +1,4 @@
-"""Sheets of Excel (xlsx, xlsm, xlsb, xls) and of LibreOffice (ods), read by calamine."""
+"""Reads Excel (xlsx, xlsm, xlsb, xls) and LibreOffice (ods) sheets with calamine."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
 from vgd_kernel.model.libraries import import_failure
 
 MOST_CELLS = 50_000_000
-"""Of a sheet's area; each becomes an object of Python."""
+"""Limit on a sheet's cells, because each becomes a Python object."""
 
 _PASSED_OVER = {
     "error": re.compile(rb' t="e"'),
@@ -58,7 +58,7 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
             rows, merges = sheet.to_python(skip_empty_area=False), sheet.merged_cell_ranges or []
     except TableError:
         raise
-    except BaseException as error:  # a panic of Rust is no Exception
+    except BaseException as error:  # a Rust panic is not an Exception
         if not isinstance(error, CalamineError | OSError) and "Panic" not in type(error).__name__:
             raise
         raise TableError(
@@ -87,9 +87,9 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
 
 
 def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> None:
-    """Put into the rows of an xlsx sheet what calamine passes over; few files need the slow look.
+    """Restore the xlsx cell contents that calamine drops. Slow, but rarely needed.
 
-    That is errors such as ``#DIV/0!``, and the zeros that a format puts before a postcode.
+    These are errors such as ``#DIV/0!``, and leading zeros that come from a number format.
     """
     marks: set[str] = set()
     with contextlib.suppress(zipfile.BadZipFile), zipfile.ZipFile(path) as archive:
@@ -125,7 +125,7 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
 
 
 def _first_table(book: Any, names: list[str]) -> Any:
-    """Return the first sheet that is more than a cover."""
+    """Return the first sheet that is not just a cover sheet."""
     sheets = []
     for name in names:
         sheets.append(sheet := book.get_sheet_by_name(name))
@@ -145,7 +145,7 @@ def _whole_if_possible(values: Any) -> Any:
 
 
 def choose(name: str, names: list[str], noun: str) -> str:
-    """Return the sheet or table that a person means: by its name in any case, or by its number.
+    """Look up a sheet or table by case-insensitive name or by number.
 
     Raises:
         TableError: There is none.

@@ -54,7 +54,7 @@ _UPDATING = threading.Lock()
 
 @dataclass(frozen=True, slots=True)
 class Style:
-    """How a file is written; see the fields of *write table*."""
+    """The write settings; see the fields of *write table*."""
 
     format: Format = ""
     separator: str = ""
@@ -64,10 +64,10 @@ class Style:
     appends: bool = False
 
     def of(self, name: str) -> Style:
-        """Return the style with what is empty filled in for a file.
+        """Return the settings with defaults filled in for a file name.
 
         Raises:
-            TableError: Its name does not tell the format.
+            TableError: The extension does not identify a supported format.
         """
         suffix = suffix_of(name)
         format = self.format or SUFFIXES.get(suffix, "")
@@ -88,7 +88,7 @@ class Style:
         )
 
     def arguments(self) -> dict[str, Any]:
-        """Return what pandas's writer of the format takes beside the path."""
+        """Return the keyword arguments for pandas' writer of the format."""
         if self.format == "csv":
             chosen = {"sep": self.separator, "decimal": self.decimal, "encoding": self.encoding}
             usual = {"sep": ",", "decimal": ".", "encoding": "utf-8"}
@@ -99,10 +99,10 @@ class Style:
 def write(
     frame: pd.DataFrame, name: str, style: Style, publishing: Publishing, options: Options
 ) -> list[str]:
-    """Write a file, whole or not at all; return warnings.
+    """Write a file atomically; return warnings.
 
     Raises:
-        TableError: It cannot be written; the file is as it was.
+        TableError: It cannot be written; the file is unchanged.
     """
     frame, given, style, shown = plain(frame), style, style.of(name), without_secrets(name)
     is_update = style.appends or style.format in ("excel", "sqlite")
@@ -146,7 +146,7 @@ def write(
 
 
 def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
-    """Raise for a column that has no one type, where the format needs that."""
+    """Raise for a column of mixed types, if the format needs one type per column."""
     if style.format not in ("parquet", "feather"):
         return
     for label, column in frame.items():
@@ -163,7 +163,7 @@ def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
 
 
 def _is_spoilt(column: pd.Series[Any]) -> Callable[[int], bool]:
-    """Return what tells whether the cells up to a place have no one type."""
+    """Return a predicate for whether the cells up to an index have mixed types."""
     return lambda at: not _has_one_type(column.iloc[: at + 1])
 
 
@@ -179,7 +179,7 @@ def _upload(
     store: Callable[[Path, Path], list[str]], url: str, options: Options, *, is_update: bool
 ) -> list[str]:
     protocol = url.partition("://")[0].lower()
-    if protocol not in ("s3", "s3a", "gs", "gcs", "az", "abfs"):  # these show an object only whole
+    if protocol not in ("s3", "s3a", "gs", "gcs", "az", "abfs"):  # these store an object atomically
         raise TableError(f"Writing to {protocol}:// is not supported. Use a file path or s3://.")
     system, key = file_system(url, protocol, options)
     with tempfile.TemporaryDirectory(prefix="vgd-table-") as folder:
@@ -199,12 +199,12 @@ def _upload(
 def _remote_errors() -> Iterator[None]:
     try:
         yield
-    except Exception as error:  # each file system has errors of its own
+    except Exception as error:  # each file system raises different errors
         raise OSError(f"{error}. Check the URL, the endpoint and the credentials") from error
 
 
 def _store(frame: pd.DataFrame, style: Style, given: Style, old: Path, path: Path) -> list[str]:
-    """Write to `path` what is to replace `old`; `given` has only what the person has set."""
+    """Write the replacement for `old` to `path`; `configured` is the style without defaults."""
     exists = old.exists() and old.stat().st_size > 0
     if style.format == "sqlite":
         with opened(path) as database:

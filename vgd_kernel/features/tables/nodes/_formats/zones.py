@@ -12,11 +12,11 @@ MIXED_ZONES = (
     "has UTC offsets of several time zones, so its times were converted to UTC and may fall on "
     'other days. Choose a zone with "dates and text", or set the column type to text'
 )
-"""The warning, which goes on from the column's name."""
+"""A warning, to follow the column's name."""
 
 
 def align_zones(frames: list[pd.DataFrame]) -> list[str]:
-    """Give winter's and summer's files one time zone; return the columns that had to become UTC."""
+    """Give files with different UTC offsets one zone; return columns that fell back to UTC."""
     zoned: dict[str, dict[int, pd.Series[Any]]] = {}
     for at, frame in enumerate(frames):
         for name, dtype in frame.dtypes.items():

@@ -1,4 +1,4 @@
-"""The checks of "check table"."""
+"""The validation functions of "check table"."""
 
 from __future__ import annotations
 

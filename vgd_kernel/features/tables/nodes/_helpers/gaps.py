@@ -1,4 +1,4 @@
-"""Keeps integers and booleans what they are when their column gains an empty cell."""
+"""Preserves integer and boolean types when a column gains a missing value."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def parse_csv(text: str) -> Any:
 
 
 def parse_numbers(values: Any) -> Any:
-    """Convert to numbers; a cell that is none becomes empty, and integers stay integers."""
+    """Convert to numbers; an invalid cell becomes empty, and integers stay integers."""
     numbers = pd.to_numeric(values, errors="coerce")
     is_read = numbers.notna().to_numpy()
     if numbers.dtype.kind != "f" or is_read.all() or not is_read.any():

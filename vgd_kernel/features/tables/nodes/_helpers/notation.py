@@ -1,4 +1,4 @@
-"""Numbers and dates in a local notation: the one grammar of reader, steps and scripts."""
+"""Parses numbers and dates in local notations, for the reader, steps and scripts alike."""
 
 from __future__ import annotations
 

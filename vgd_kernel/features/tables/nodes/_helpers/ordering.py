@@ -1,4 +1,4 @@
-"""The order of text: numeric strings by value, and others as in a dictionary."""
+"""Sorts and compares strings: numeric ones by value, and others in dictionary order."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Aggregations of groups."""
+"""Group aggregations and SQL-style window functions."""
 
 from __future__ import annotations
 

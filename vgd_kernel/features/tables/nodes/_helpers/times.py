@@ -1,4 +1,4 @@
-"""Dates on the local calendar, and durations."""
+"""Date parsing and arithmetic in local time, and duration parsing."""
 
 from __future__ import annotations
 

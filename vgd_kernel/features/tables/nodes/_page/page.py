@@ -1,4 +1,4 @@
-"""The HTML of a report: one file that needs nothing else, and loads nothing."""
+"""Renders a report as one self-contained HTML file."""
 
 from __future__ import annotations
 
@@ -78,5 +78,5 @@ def _file(name: str) -> str:
 
 
 def _inert(script: str) -> str:
-    """Return a script in which nothing ends its element (HTML, "Restrictions for contents")."""
+    """Escape a script so that it cannot close its element (HTML, "Restrictions for contents")."""
     return re.sub(r"(?i)<(?=/script|!--)", r"\\x3C", script)

@@ -1,4 +1,4 @@
-"""The plotly.js that comes with the Python package, able to draw maps without a network.
+"""Loads the plotly.js bundled with the Python package, with map data for offline use.
 
 The server serves it too, so this module does not import pandas, as `page` does.
 """

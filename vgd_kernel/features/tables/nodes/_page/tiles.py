@@ -1,4 +1,4 @@
-"""A part of a report as HTML: a figure, a table, a text or numbers. Data stays text."""
+"""Renders report tiles (charts, tables, text, numbers) as HTML, escaping all data."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from vgd_kernel.model.serialise import to_jsonable
 
 MOST_COLUMNS = 30
 MOST_NUMBERS = 6
-"""A table of one row and up to so many numbers is shown as these numbers, in large type."""
+"""A one-row table with up to this many numbers is shown as large number tiles."""
 
 _NARROW_COLUMNS = 5
 _CELL_CHARACTERS = 300
@@ -31,13 +31,13 @@ _MARKDOWN = MarkdownIt("commonmark", {"html": False}).enable("table").disable("i
 
 @dataclass(frozen=True, slots=True)
 class Tile:
-    """A box of the page.
+    """A box on the report page.
 
     Attributes:
-        kind: Its class in the style sheet.
-        html: What is in it.
-        is_wide: It needs a row of its own.
-        figure: What the page's script draws into it.
+        kind: Its CSS class.
+        html: Its content.
+        is_wide: It takes a full row.
+        figure: The chart that the page's script draws in it.
     """
 
     kind: Literal["figure", "table", "text", "number"]
@@ -47,21 +47,21 @@ class Tile:
 
 
 def markdown(text: str) -> str:
-    """Return Markdown as HTML; tags in it stay text, and it loads no pictures."""
+    """Render Markdown as HTML, with raw HTML escaped and images disabled."""
     return str(_MARKDOWN.render(text))
 
 
 def tiles_of(value: Any, title: str, *, rows: int, decimal: str) -> list[Tile]:
-    """Return the tiles of a payload.
+    """Return the tiles for a payload.
 
     Args:
         value: A figure, a table, Markdown or a number.
-        title: Stands above it unless a figure has its own.
-        rows: Of a table that are shown.
-        decimal: The decimal mark.
+        title: The heading, unless a figure has a title.
+        rows: The number of table rows to show.
+        decimal: The decimal separator.
 
     Raises:
-        ExpressionError: It is none of these.
+        ExpressionError: The payload has another type.
     """
     heading = f"<h2>{escape(title)}</h2>" if title else ""
     if hasattr(value, "to_plotly_json"):
@@ -99,7 +99,7 @@ def _figure(value: dict[str, Any], title: str) -> Tile:
     layout = figure["layout"] = dict(figure["layout"])
     own = layout.pop("title", None) or {}
     own = own if isinstance(own, dict) else {"text": own}
-    for key in ("width", "height", "template"):  # these are the page's
+    for key in ("width", "height", "template"):  # the page sets these
         layout.pop(key, None)
     title = unescape(str(own.get("text") or "")) or title or _implied_title(layout)
     remark = unescape(str((own.get("subtitle") or {}).get("text") or ""))
@@ -155,12 +155,12 @@ def _extent(shape: tuple[int, int], rows: int, decimal: str) -> str:
 
 
 def _texts(column: pd.Series[Any], decimal: str, *, is_amount: bool = False) -> list[str]:
-    """Return the cells as people read them; a column's numbers all have the same decimals."""
+    """Format cells for display; a column's numbers all have the same number of decimals."""
     cells = column.astype(object).where(column.notna(), None).tolist()
     if kind_of(column) == "number":
         pattern = _number_pattern(column.dropna().astype(float))
         if pattern == ",.0f" and not (is_amount or _SUMMARY_NAME.search(str(column.name))):
-            pattern = ".0f"  # whole numbers may be order numbers or postcodes
+            pattern = ".0f"  # integers may be order numbers or postal codes
         exact = pattern.replace(".0f", "d")  # a float would lose digits of a long integer
         texts = [
             "" if n is None else format(n, exact if type(n) is int else pattern) for n in cells
