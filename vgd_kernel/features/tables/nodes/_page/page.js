@@ -1,5 +1,5 @@
-// Draws the figures of a report: on the screen in its colours, and as SVG for paper, whose width is
-// known before the browser prints. JupyterLab's tab sets the theme, and asks for printing.
+// Draws a report's charts: on screen in the theme's colors, and as SVG for print, whose width is
+// known in advance. JupyterLab's tab sets the theme and requests printing.
 
 const PAPER_WIDTH = 976; // A4 within its margins, at the zoom of page.css
 const PAPER = { ink: '#1c2330', quiet: '#5f6b7c', line: '#e3e6eb', land: '#eef0f3' };
