@@ -20,8 +20,8 @@ import pandas as pd
 import pyarrow as pa
 from pyarrow import csv
 
+from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.terms import Options
 
 BLOCK_ROWS = 1_000_000
 ARGUMENTS = {"plain": {}, "german": {"sep": ";", "decimal": ",", "date_format": "%d.%m.%Y"}}

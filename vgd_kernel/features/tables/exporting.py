@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.tables.model import Publishing
-from vgd_kernel.features.tables.nodes._formats.terms import Options
+from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._page.page import page_html

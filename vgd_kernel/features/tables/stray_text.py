@@ -8,7 +8,7 @@ from typing import Any
 
 from vgd_kernel.features.tables.nodes._columns import numbers
 from vgd_kernel.features.tables.nodes._helpers import functions
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import add_warnings
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.model import Context, Message
@@ -32,4 +32,4 @@ async def with_numbers(ctx: Context, msg: Message, frame: Any, names: Iterable[s
     for warning in table.warnings:
         ctx.log(warning, level="warn")
     add_warnings(msg, table.warnings)
-    return await asyncio.to_thread(work_out, code, {table.name: frame})
+    return await asyncio.to_thread(evaluate, code, {table.name: frame})

@@ -12,7 +12,7 @@ import pandas as pd
 import pytest
 
 from vgd_kernel.features.tables.nodes._backtest import Backtest
-from vgd_kernel.features.tables.nodes._streams import MOST_KEYS
+from vgd_kernel.features.tables.nodes._streams import MAX_KEYS
 from vgd_kernel.features.tables.nodes.anomaly import Anomaly
 from vgd_kernel.features.tables.nodes.forecast import Forecast
 from vgd_kernel.model.errors import MessageError
@@ -137,12 +137,12 @@ async def test_a_restart_from_the_state_changes_nothing(kind):
 async def test_the_state_is_bounded():
     ctx = FakeContext()
     receive = Anomaly(window=10).start(ctx)
-    for n in range(MOST_KEYS + 5):
+    for n in range(MAX_KEYS + 5):
         receive({"topic": "steady", "payload": 1})
         receive({"topic": n, "payload": 1})
     with pytest.raises(MessageError):
         receive({"topic": "bad", "payload": None})
-    assert len(ctx.state["series"]) == MOST_KEYS
+    assert len(ctx.state["series"]) == MAX_KEYS
     assert len(ctx.state["series"]["steady"]["times"]) == 10
 
 

@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.features.tables.nodes._expression_functions import FUNCTIONS
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.preview import FieldError
@@ -94,7 +94,7 @@ def test_every_function_is_completed_and_stands_in_the_help():
 @pytest.mark.parametrize("code", ["pd.read_pickle('x')", "t.__class__", "open('x')", "lambda: 1"])
 def test_the_interpreter_reaches_nothing_but_tables(code):
     with pytest.raises(PlatformError):
-        work_out(code, {"t": TABLE})
+        evaluate(code, {"t": TABLE})
 
 
 @settings(max_examples=25, deadline=None, derandomize=True)
@@ -152,4 +152,4 @@ def test_whatever_is_typed_gives_a_column_or_an_error_for_people(expression):
 )
 def test_arithmetic_means_what_it_means_in_python(expression):
     table = pd.DataFrame({"n": [1.25]})
-    assert added(expression, table)["result"][0] == pytest.approx(work_out(expression, {"n": 1.25}))
+    assert added(expression, table)["result"][0] == pytest.approx(evaluate(expression, {"n": 1.25}))

@@ -19,7 +19,7 @@ import pytest
 from vgd_kernel import Flow
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.features.tables.model import Publishing
-from vgd_kernel.features.tables.nodes._formats.terms import Options
+from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.read_table import ReadTable

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.terms import Options
 from vgd_kernel.features.tables.nodes._warnings import summarize
 
 

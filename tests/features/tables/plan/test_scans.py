@@ -9,9 +9,9 @@ import pytest
 from pandas.testing import assert_frame_equal
 from pyarrow import parquet
 
+from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.sources import local_files
-from vgd_kernel.features.tables.nodes._formats.terms import Options
 from vgd_kernel.features.tables.plan import delimited, lowering
 from vgd_kernel.features.tables.plan.files import NotScannedError
 from vgd_kernel.features.tables.plan.line_shapes import RegularShapes, distinct_shapes

@@ -19,7 +19,7 @@ from vgd_kernel.features.tables.nodes._figure import (
 )
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._integers import LARGEST, magnitude
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, kind_of, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.table_values import own_rows
@@ -82,7 +82,7 @@ def _with_numbers(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, list
     for name in _measures(chart) if chart.summary != "count" and frame.columns.is_unique else ():
         if name in frame and kind_of(frame[name]) == "text" and looks_like_numbers(table, name):
             code = numbers(table, name, "yColumns")
-            frame = frame.assign(**{name: work_out(code, {table.name: frame})})
+            frame = frame.assign(**{name: evaluate(code, {table.name: frame})})
     return frame, table.warnings
 
 

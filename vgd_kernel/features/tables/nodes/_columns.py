@@ -11,10 +11,9 @@ import math
 import re
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.tables.nodes._formats.names import is_code_name
 from vgd_kernel.features.tables.nodes._helpers import functions
-from vgd_kernel.features.tables.nodes._interpreter import work_out
-from vgd_kernel.features.tables.nodes._table import Table, counted, literal
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
+from vgd_kernel.features.tables.nodes._table import Table, counted, is_code_name, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import BadRows
 
@@ -103,7 +102,7 @@ def dates(table: Table, name: str, field: str) -> str:
 def parsed_dates(table: Table, name: str, code: str, advice: str, field: str) -> str:
     """Return code as `converted` does, with a warning if the dates lose their local times."""
     if table.frame is not None:
-        zone = work_out(code, {table.name: table.frame}).dt.tz
+        zone = evaluate(code, {table.name: table.frame}).dt.tz
         if (
             str(zone) == "UTC"
             and table.frame[name].astype("string[python]").str.contains(_OFFSET).any()
@@ -179,7 +178,7 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     if table.frame is None:
         return code
     column = table.frame[name]
-    is_read = work_out(code, {table.name: table.frame}).notna().to_numpy()
+    is_read = evaluate(code, {table.name: table.frame}).notna().to_numpy()
     is_lost = column.notna().to_numpy() & ~is_read
     is_lost[is_lost] = (column[is_lost].astype("string").str.strip() != "").to_numpy(bool)
     lost = int(is_lost.sum())

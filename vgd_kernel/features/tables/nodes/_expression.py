@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._expression_parser import Span, Syntax, pa
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
@@ -329,7 +329,7 @@ def _needs_all_digits(scope: Scope, *values: Value) -> bool:
     codes = [scope.series(each).code for each in values if each.constant is UNDEFINED]
     if len(codes) < 2:
         return False
-    return len({work_out(code, {table.name: table.frame}).dtype.kind for code in codes}) > 1
+    return len({evaluate(code, {table.name: table.frame}).dtype.kind for code in codes}) > 1
 
 
 def _warn_of_codes(scope: Scope, *values: Value) -> None:

@@ -11,7 +11,7 @@ from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wro
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import Kind, literal
 from vgd_kernel.features.tables.preview import Term
 from vgd_kernel.model import UNDEFINED
@@ -235,7 +235,7 @@ def _mixable(scope: Scope, *values: Value) -> list[Value]:
     same = scope.alike(*values)
     if same[0].kind == "number" and scope.table.frame is not None:
         frames = {scope.table.name: scope.table.frame}
-        columns = (work_out(value.code, frames) for value in same if not value.is_single)
+        columns = (evaluate(value.code, frames) for value in same if not value.is_single)
         scope.may_be_na |= any(column.dtype.name[0] in "IUF" for column in columns)
     if same[0].kind == "number" and scope.may_be_na and not all(v.is_single for v in same):
         are_whole = all(operand(scope, value).is_whole for value in same if value.code != "np.nan")
@@ -318,7 +318,7 @@ def _converter(kind: Kind, template: str) -> Write:
         if value.kind == "text" and value.column is None and not value.is_single:
             scope.may_gain_na = True
             code, table = template.format(value.code), scope.table
-            cells = None if table.frame is None else work_out(code, {table.name: table.frame})
+            cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
             return Value(code, kind, has_zone=cells is not None and hasattr(cells.dtype, "tz"))
         return replace(scope.to(kind, value), column=None)
 

@@ -9,7 +9,7 @@ from typing import Any
 from vgd_kernel.features.tables.nodes import _columns
 from vgd_kernel.features.tables.nodes._expression_parser import Span, wrong
 from vgd_kernel.features.tables.nodes._helpers import functions
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import Kind, Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
@@ -297,7 +297,7 @@ class Scope:
             self.may_be_na |= code != table.column(name) and dtype.name != "bool"
         elif kind == "date":
             code = _columns.dates(table, name, self.field)
-            has_zone = work_out(code, {table.name: table.frame}).dt.tz is not None
+            has_zone = evaluate(code, {table.name: table.frame}).dt.tz is not None
         elif kind == "text":
             code = _columns.texts(table, name)
             self.may_be_na |= code != value.code

@@ -38,16 +38,16 @@ def column_types(text: str) -> dict[str, str]:
     Raises:
         ExpressionError: A part is no ``name: type`` or names an unknown type.
     """
-    found = {}
+    types = {}
     for part in names(text):
-        name, separator, kind = (piece.strip() for piece in part.partition(":"))
+        name, separator, kind = (word.strip() for word in part.partition(":"))
         if not separator or (kind not in _TYPES and kind not in DATE_TYPES):
             known = ", ".join(sorted({*_TYPES, *DATE_TYPES}))
             raise ExpressionError(
                 f"Invalid column type {part!r}. Use name: type, where type is one of {known}."
             )
-        found[name] = kind
-    return found
+        types[name] = kind
+    return types
 
 
 def to_frame(value: Any) -> pd.DataFrame:
@@ -120,8 +120,8 @@ def rows_of(value: Any) -> list[dict[str, Any]]:
     """
     if type(value) is dict and _CELLS.issuperset(map(type, value.values())):
         return [{str(key): own_cell(cell) for key, cell in value.items()}]
-    found: list[dict[str, Any]] = own_rows(to_frame(value))
-    return found
+    records: list[dict[str, Any]] = own_rows(to_frame(value))
+    return records
 
 
 def shape_frame(
@@ -134,11 +134,13 @@ def shape_frame(
     """
     import pandas as pd
 
-    wanted = [*columns, *types, *([index] if index else [])]
-    missing = [name for name in wanted if name not in frame.columns]
+    required = [*columns, *types, *([index] if index else [])]
+    missing = [name for name in required if name not in frame.columns]
     if missing:
-        has = ", ".join(str(name) for name in frame.columns)
-        raise ExpressionError(f"Column {missing[0]!r} was not found. Available columns: {has}.")
+        available = ", ".join(str(name) for name in frame.columns)
+        raise ExpressionError(
+            f"Column {missing[0]!r} was not found. Available columns: {available}."
+        )
     if columns:
         keep = [*columns, *([index] if index and index not in columns else [])]
         frame = frame[keep]

@@ -13,7 +13,7 @@ from typing import Any
 
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
 from vgd_kernel.features.tables.nodes._helpers import functions
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.model import UNDEFINED
 
@@ -29,7 +29,7 @@ def magnitude(cells: Any) -> int:
 
     if isinstance(cells, int | np.integer):
         return abs(int(cells))
-    if not _are_whole(cells) or not cells.count():
+    if not _are_integers(cells) or not cells.count():
         return 0
     return max(int(cells.max()), -int(cells.min()))
 
@@ -51,7 +51,7 @@ def operand(scope: Scope, value: Value, *, keeps_arrow: bool = False) -> Value:
     if number.constant is not UNDEFINED:
         return replace(number, is_whole=isinstance(number.constant, int))
     cells = _cells(scope.table, number.code)
-    dtype, is_whole = getattr(cells, "dtype", None), _are_whole(cells)
+    dtype, is_whole = getattr(cells, "dtype", None), _are_integers(cells)
     if dtype is None or dtype.name in ("int64", "Int64"):
         return replace(number, is_whole=is_whole)
     if dtype.kind == "u" and magnitude(cells) > LARGEST:
@@ -83,7 +83,7 @@ def fitting(scope: Scope, number: Value, bound: int, write: Callable[[Value], st
         bound: An upper bound of the result.
         write: Generates the result's code from the operand.
     """
-    if bound <= LARGEST or not _wraps(scope.table, write(number), write(_as_floats(number))):
+    if bound <= LARGEST or not _overflows(scope.table, write(number), write(_as_floats(number))):
         return number
     _warn(scope.table, "The expression")
     return _as_floats(number)
@@ -93,15 +93,15 @@ def warn_if_rounded(table: Table, result: str, before: Any, name: str) -> None:
     """Warn if the sums of the integers in ``before[name]`` have become floats."""
     if table.frame is None or table.frame[result].dtype.kind != "f":
         return
-    if before[name].dtype.kind != "f" and _are_whole(functions()["parse_numbers"](before[name])):
+    if before[name].dtype.kind != "f" and _are_integers(functions()["parse_numbers"](before[name])):
         _warn(table, f'The sum of "{name}"')
 
 
 def _cells(table: Table, code: str) -> Any:
-    return work_out(code, {table.name: table.frame})
+    return evaluate(code, {table.name: table.frame})
 
 
-def _are_whole(cells: Any) -> bool:
+def _are_integers(cells: Any) -> bool:
     return isinstance(cells, int) or getattr(getattr(cells, "dtype", None), "kind", "") in (
         "i",
         "u",
@@ -115,7 +115,7 @@ def _as_floats(number: Value) -> Value:
     return Value(code, "number", is_single=number.is_single, is_whole=False, span=number.span)
 
 
-def _wraps(table: Table, in_integers: str, in_floats: str) -> bool:
+def _overflows(table: Table, in_integers: str, in_floats: str) -> bool:
     import pandas as pd
 
     try:

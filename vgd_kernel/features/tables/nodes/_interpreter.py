@@ -42,7 +42,7 @@ _OPERATORS: dict[type[ast.AST], Callable[..., Any]] = {
 }  # fmt: skip
 
 
-def work_out(code: str, tables: Mapping[str, Any]) -> Any:
+def evaluate(code: str, tables: Mapping[str, Any]) -> Any:
     """Evaluate an expression over ``pd``, ``np`` and table variables.
 
     Raises:

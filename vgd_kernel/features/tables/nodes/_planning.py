@@ -12,7 +12,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.platform_context import platform
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading
+    from vgd_kernel.features.tables.nodes._formats.options import Options, Reading
     from vgd_kernel.features.tables.nodes._step import TableStep
 
 Write = Callable[[Message], Awaitable[Message]]

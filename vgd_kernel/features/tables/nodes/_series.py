@@ -14,7 +14,7 @@ from typing import Any
 
 from vgd_kernel.model.trends import Trend, fit
 
-FEWEST = 10
+MIN_VALUES = 10
 """Minimum number of values for a meaningful spread or slope."""
 
 WARMUP = 20
@@ -29,7 +29,7 @@ SEASONS = 5
 POINTS = 24
 """A window is reduced to this many medians, because fitting a slope is quadratic."""
 
-HIGHEST_SCORE = 1000.0
+MAX_SCORE = 1000.0
 """Score of any change in a series that never changed; JSON has no infinity."""
 
 LARGEST = 1e150
@@ -73,7 +73,7 @@ class Series:
         """The number of values in the window."""
         return len(self._residuals)
 
-    def begin_anew(self) -> None:
+    def reset(self) -> None:
         """Clear the window, but keep the seasonal history."""
         self._times.clear()
         self._residuals.clear()
@@ -110,12 +110,12 @@ class Series:
         usual = self._usual(time_s)
         if usual is None or self.count < min(self._window, fewest):
             return None
-        centre, deviation = baseline_of(self._residuals)
-        return usual + centre, deviation
+        center, deviation = baseline_of(self._residuals)
+        return usual + center, deviation
 
     def outlook(self, ahead_s: float) -> Outlook | None:
         """Return what is expected some time after the last value; None while it learns."""
-        if len(self._times) < FEWEST:
+        if len(self._times) < MIN_VALUES:
             return None
         now_s = self._data["latest_s"]
         usual_now, usual_then = self._usual(now_s), self._usual(now_s + ahead_s)
@@ -136,8 +136,8 @@ class Series:
             return None
         trend = fit(points)
         levels = [residual - trend.slope * time_s for time_s, residual in values]
-        level, centre = median(levels[-3:]), median(levels)
-        return trend, level, 2 * _MAD_TO_SIGMA * median(abs(each - centre) for each in levels)
+        level, center = median(levels[-3:]), median(levels)
+        return trend, level, 2 * _MAD_TO_SIGMA * median(abs(each - center) for each in levels)
 
     def _place(self, time_s: float) -> tuple[int, str]:
         """Return season and slot; rounded, so that values that come on the hour keep their slot."""
@@ -158,16 +158,16 @@ class Series:
 
 def baseline_of(values: list[float]) -> tuple[float, float]:
     """Return the median and a robust standard deviation; by the mean where most are the same."""
-    centre = median(values)
-    sizes = [abs(value - centre) for value in values]
-    return centre, _MAD_TO_SIGMA * median(sizes) or _MEAN_TO_SIGMA * sum(sizes) / len(sizes)
+    center = median(values)
+    sizes = [abs(value - center) for value in values]
+    return center, _MAD_TO_SIGMA * median(sizes) or _MEAN_TO_SIGMA * sum(sizes) / len(sizes)
 
 
 def score_of(distance: float, deviation: float) -> float:
-    """Return a distance in deviations, at most `HIGHEST_SCORE`."""
+    """Return a distance in deviations, at most `MAX_SCORE`."""
     if not deviation:
-        return HIGHEST_SCORE if distance else 0.0
-    return min(abs(distance) / deviation, HIGHEST_SCORE)
+        return MAX_SCORE if distance else 0.0
+    return min(abs(distance) / deviation, MAX_SCORE)
 
 
 def _thinned(values: list[tuple[float, float]]) -> list[tuple[float, float]]:

@@ -21,7 +21,7 @@ from pydantic import BeforeValidator
 
 from vgd_kernel.features.tables.nodes._expression_parser import with_variables
 from vgd_kernel.features.tables.nodes._frames import names, to_frame
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._planning import planner_of
 from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted, literal
 from vgd_kernel.features.tables.preview import Arrival, Preview
@@ -35,7 +35,7 @@ from vgd_kernel.model.reuse import reuse_of
 if TYPE_CHECKING:
     import pandas as pd
 
-_REFUSALS = (ValueError, TypeError, LookupError, ArithmeticError, AttributeError, RuntimeError)
+_DATA_ERRORS = (ValueError, TypeError, LookupError, ArithmeticError, AttributeError, RuntimeError)
 """The errors that pandas and Arrow raise for unsuitable values."""
 
 
@@ -103,9 +103,9 @@ class TableStep(Node):
             for each, name, code in self._assignments(table, others, result):
                 frames = {known.name: known.frame for known in (*others, table)}
                 is_known = all(frame is not None for frame in frames.values())
-                each.name, each.frame = name, work_out(code, frames) if is_known else None
+                each.name, each.frame = name, evaluate(code, frames) if is_known else None
                 lines.append(f"{name} = {code}")
-        except _REFUSALS as error:
+        except _DATA_ERRORS as error:
             raise ExpressionError(
                 f"This step failed on the table ({error}). Check the column types; you can "
                 'convert them with "clean table".'
@@ -152,14 +152,14 @@ class TableStep(Node):
 
     def takes_deferred(self, sender: str) -> bool:
         """Accept a table that is not computed yet, unless a subclass handles messages itself."""
-        return type(self).start is TableStep.start and type(self).carry_out is TableStep.carry_out
+        return type(self).start is TableStep.start and type(self).execute is TableStep.execute
 
     def start(self, ctx: Context) -> Receive:
         """Work on one table at a time."""
         load_beside("pandas")
-        return ctx.parallel(lambda msg: self.carry_out(ctx, msg, msg.get("payload")), at_once=1)
+        return ctx.parallel(lambda msg: self.execute(ctx, msg, msg.get("payload")), at_once=1)
 
-    async def carry_out(self, ctx: Context, msg: Message, *values: Any) -> Message | None:
+    async def execute(self, ctx: Context, msg: Message, *values: Any) -> Message | None:
         """Return the message with the result; None if an earlier step of its query has failed."""
         if any(map(is_deferred, values)) and (planner := planner_of(ctx)):
             return await planner.step(ctx, self, msg, values)

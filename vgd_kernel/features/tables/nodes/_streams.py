@@ -5,19 +5,24 @@ from __future__ import annotations
 import asyncio
 import datetime
 import math
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+import re
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+from dataclasses import dataclass
 from decimal import Decimal
 from functools import cache
 from numbers import Real
 from reprlib import repr as shortened
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.nodes._backtest import CYCLES_S
 from vgd_kernel.features.tables.nodes._frames import to_frame
-from vgd_kernel.features.tables.nodes._series import FEWEST, LARGEST, Series
-from vgd_kernel.features.tables.nodes._series_table import Points, SeriesTable
+from vgd_kernel.features.tables.nodes._helpers import functions
+from vgd_kernel.features.tables.nodes._series import LARGEST, MIN_VALUES, Series
 from vgd_kernel.features.tables.nodes._step import add_warnings
+from vgd_kernel.features.tables.nodes._table import Table, counted, kind_of, quoted
+from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError, MessageError
 from vgd_kernel.model.fields import PathText, Text, checked
@@ -28,7 +33,11 @@ from vgd_kernel.model.message import clone
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.typed import compile_input
 
-MOST_KEYS = 1000
+if TYPE_CHECKING:
+    import pandas as pd
+
+
+MAX_KEYS = 1000
 """Limit on a node's series, so that a new key in every message cannot exhaust memory."""
 
 _LAST_MS = 253_402_300_800_000
@@ -37,10 +46,135 @@ _LAST_MS = 253_402_300_800_000
 Handle = Callable[[Message, Series, float, float], None]
 """Takes a message with its series, its time in seconds and its value."""
 
+
+_YEAR = re.compile(r"(?i)(fiscal.?)?(year|yr|fy|jahr|année|año|anno|jaar)")
+
+
+@dataclass(frozen=True, slots=True)
+class Points:
+    """One series in the order of time, with the position of each value in its table."""
+
+    rows: list[int]
+    times_s: list[float]
+    values: list[float]
+
+
+class SeriesTable:
+    """A table with its value, time and key columns; the last two are optional.
+
+    Attributes:
+        times: Dates or numbers. None without a time column; rows are then a second apart.
+        unit_s: The unit of numeric times: a year or a millisecond.
+    """
+
+    def __init__(self, frame: pd.DataFrame, column: str, time: str, key: str) -> None:
+        """Find the columns; one that is not named must be the only one of its type.
+
+        Raises:
+            FieldError: A column is missing, ambiguous or of the wrong type.
+        """
+        import pandas as pd
+
+        if frame.index.dtype.kind == "M" and frame.index.name not in frame.columns:
+            frame = frame.reset_index(names=frame.index.name or "time")
+        self.frame, self.key = frame.rename(columns=str), key
+        self.warnings: list[str] = []
+        for field, name in (("column", column), ("time_column", time), ("key_column", key)):
+            Table("table", self.frame).need(filter(None, [name]), field)
+        self.time = time or self._only("date", "time_column", key) or self._dates_in_text(key)
+        self.time = self.time or self._years(key, column)
+        self.column = column or self._only("number", "column", key, self.time)
+        self._values: Any = self.frame[self.column] if self.column else pd.Series()
+        if (
+            column
+            and kind_of(self._values) == "text"
+            and functions()["is_numeric_text"](self._values)
+        ):
+            self._values = functions()["parse_numbers"](functions()["plain_numbers"](self._values))
+        if not self.column or kind_of(self._values) not in ("number", "unknown"):
+            raise FieldError(
+                'Choose a numeric value column, or convert one with "clean table".', field="column"
+            )
+        self.times = self._times() if self.time else None
+        self.unit_s = CYCLES_S["year"] if self.time and _are_years(self.times) else 0.001
+
+    def _years(self, *taken: str) -> str:
+        """Return a column whose name and values suggest years, if it identifies the rows."""
+        for name in self.frame.columns:
+            if name not in taken and _YEAR.fullmatch(name) and _are_years(self.frame[name]):
+                return "" if self.frame.duplicated([name, self.key or name]).any() else name
+        return ""
+
+    def _only(self, kind: str, field: str, *taken: str) -> str:
+        names = [
+            str(n) for n, each in self.frame.items() if kind_of(each) == kind and n not in taken
+        ]
+        if len(names) > 1:
+            role = "time" if kind == "date" else "value"
+            raise FieldError(f"Choose the {role} column: one of {quoted(names)}.", field=field)
+        return names[0] if names else ""
+
+    def _dates_in_text(self, key: str) -> str:
+        """Return the only column of ISO dates or months, as SQL and JSON give them."""
+        share, pattern = (
+            functions()["matching_share"],
+            r"\d{4}-(0\d|1[0-2])(-\d\d([ T][\d:.]+Z?)?)?",
+        )
+        texts = (name for name in self.frame.columns if kind_of(self.frame[name]) == "text")
+        names = [name for name in texts if name != key and share(self.frame[name], pattern) == 1]
+        return names[0] if len(names) == 1 else ""
+
+    def _times(self) -> pd.Series[Any]:
+        import pandas as pd
+
+        times = self.frame[self.time]
+        try:
+            return times if kind_of(times) == "number" else pd.to_datetime(times, format="ISO8601")
+        except (ValueError, TypeError):
+            raise FieldError(
+                f'Column "{self.time}" must hold dates, years, ISO 8601 strings of one zone or '
+                'milliseconds. Convert it with "clean table".',
+                field="time_column",
+            ) from None
+
+    def series(self) -> Iterator[Points]:
+        """Yield the series of each key, without the rows that lack a value or a time."""
+        import numpy as np
+        import pandas as pd
+
+        frame, times = self.frame, self.times
+        values = self._values.to_numpy(dtype=float, na_value=np.nan)
+        if times is None:
+            seconds: Any = np.zeros(len(frame))
+        elif times.dtype.kind == "M":
+            elapsed = pd.to_datetime(times, utc=True) - pd.Timestamp("1970-01-01", tz="UTC")
+            seconds = elapsed.dt.total_seconds().to_numpy()
+        else:
+            seconds = times.to_numpy(dtype=float, na_value=np.nan) * self.unit_s
+        is_usable = (abs(values) < LARGEST) & np.isfinite(seconds)
+        if skipped := int((~is_usable).sum()):
+            self.warnings.append(f"Skipped {counted(skipped, 'row')} without a value or a time.")
+        keys = pd.factorize(frame[self.key])[0] if self.key else np.zeros(len(frame))
+        order = np.lexsort((seconds, keys))
+        for group in np.split(order, np.flatnonzero(np.diff(keys[order])) + 1):
+            if len(rows := group[is_usable[group]]):
+                at: Any = np.flatnonzero(is_usable[group]) if times is None else seconds[rows]
+                if 2 * len(np.unique(at)) <= len(at):
+                    self.warnings.append(
+                        "Many rows have the same time. If the table holds several series, choose "
+                        "the key column."
+                    )
+                yield Points(rows.tolist(), at.tolist(), values[rows].tolist())
+
+
+def _are_years(times: Any) -> bool:
+    return times.dtype.kind in "iuf" and bool(times.dropna().between(1500, 2200).all())
+
+
 HandleTable = Callable[[Context, SeriesTable], Awaitable[tuple[Any, Any]]]
 """Returns the table for the first output, and its rows for the second."""
 
-ROWS_AT_ONCE = 50
+ROWS_PER_SLICE = 50
 """Rows processed before yielding to the event loop."""
 
 STREAM_FORM: Form = {
@@ -63,7 +197,7 @@ class StreamNode(Node):
     property: PathText = text_field("payload", title="Property")
     lower: float | None = Field(default=None, allow_inf_nan=False, title="Lower limit")
     upper: float | None = Field(default=None, allow_inf_nan=False, title="Upper limit")
-    window: int = Field(default=100, ge=FEWEST, le=2000, title="Window size")
+    window: int = Field(default=100, ge=MIN_VALUES, le=2000, title="Window size")
     season_s: float = Field(
         default=0,
         ge=0,
@@ -148,10 +282,10 @@ class StreamNode(Node):
             value = _number(value, self.property)
             time_s = _seconds(read_time(msg), self.time) if self.time else ctx.time()
             history = histories[key] = histories.pop(key, {})  # least recently used first
-            if len(histories) > MOST_KEYS:
+            if len(histories) > MAX_KEYS:
                 del histories[oldest := next(iter(histories))]
                 text = (
-                    f"Received more than {MOST_KEYS} keys, so the series {shortened(oldest)} was "
+                    f"Received more than {MAX_KEYS} keys, so the series {shortened(oldest)} was "
                     "dropped"
                 )
                 ctx.log(text, level="warn")
@@ -167,12 +301,12 @@ class StreamNode(Node):
     ) -> AsyncIterator[tuple[int, float, float]]:
         """Yield each point's row, time and value, showing progress and letting others run."""
         for count, point in enumerate(zip(points.rows, points.times_s, points.values, strict=True)):
-            if count % ROWS_AT_ONCE == 0:
+            if count % ROWS_PER_SLICE == 0:
                 await asyncio.sleep(0)
             if count and count % 10_000 == 0:
                 ctx.status("blue", "ring", f"{count:,} of {len(points.rows):,} rows")
             if series.latest_s is not None and 0 < self.gap_s < point[1] - series.latest_s:
-                series.begin_anew()
+                series.reset()
             yield point
 
     def _after_pause(self, ctx: Context, series: Series, pause_s: float, key: str) -> None:
@@ -189,7 +323,7 @@ class StreamNode(Node):
             )
             name = f"the series {shortened(key)}" if key else "the series"
             ctx.log(f"{cause}; {name} was reset", level="warn")
-            series.begin_anew()
+            series.reset()
 
 
 def _is_table(value: Any) -> bool:

@@ -64,7 +64,7 @@ def aggregated(
     conversions: dict[str, str] = {}
 
     def source(column: str, function: str, field: str) -> str:
-        code = _summarised(table, column, function, field)
+        code = _operand_code(table, column, function, field)
         if code != table.column(column):
             column = f"{column} (for {function})"
             conversions[column] = code
@@ -90,7 +90,7 @@ def aggregated(
             warn_if_rounded(table, name, before, each.column)
 
 
-def _summarised(table: Table, name: str, function: str, field: str) -> str:
+def _operand_code(table: Table, name: str, function: str, field: str) -> str:
     """Return the code of a column in the type that a summary of its groups needs.
 
     Raises:

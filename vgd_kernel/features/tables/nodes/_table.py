@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import keyword
 import math
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from difflib import get_close_matches
@@ -18,6 +19,7 @@ from vgd_kernel.features.tables.preview import FieldError
 
 if TYPE_CHECKING:
     import pandas as pd
+
 
 Kind = Literal["number", "text", "date", "duration", "boolean", "other", "unknown"]
 """A column's type; ``unknown`` without the table, or for a column without type or values."""
@@ -197,3 +199,14 @@ def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
     if near:
         action = "Did you mean " + " or ".join(f'"{folded[key]}"' for key in near) + "?"
     return FieldError(f'The table has no column "{name}". {expected}. {action}', field=field)
+
+
+_CODE_NAME = re.compile(
+    r"(?:^|[\W_])(?:id|no|nr|key|zip|plz|sku|ean|isbn|icd\d*|tel|fax|version|section|chapter)\W*$"
+    r"|(?:code|nummer|telephone|telefon)$|^phone$|\w[\W_]number$"
+)
+
+
+def is_code_name(name: object) -> bool:
+    """Return whether a column name suggests identifiers: ``customerId``, ``postcode``."""
+    return bool(_CODE_NAME.search(re.sub(r"([a-z])([A-Z])", r"\1 \2", str(name)).lower()))

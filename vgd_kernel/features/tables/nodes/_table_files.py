@@ -5,16 +5,20 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from datetime import UTC, datetime
 from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
 from vgd_kernel.model import Context, text_field
 from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.folders import Access
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.guard import Reach, guard_of, hosts_named
+from vgd_kernel.model.run_variables import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
+from vgd_kernel.model.typed import environment_text
 from vgd_kernel.nodes.storage._files import located
 
 FORMATS = {
@@ -95,3 +99,23 @@ def locator(ctx: Context, access: Access = "read") -> Callable[[str], str]:
         return name if "://" in name or name.startswith("~") else place(name)
 
     return locate
+
+
+def with_date(name: str, ctx: Context) -> str:
+    """Return a file name with the due date of the job's run, or with today's outside of jobs.
+
+    Raises:
+        FlowError: The variable with the due time holds something else.
+    """
+    if DATE_PLACEHOLDER not in name:
+        return name
+    moment = datetime.fromtimestamp(ctx.time(), UTC).astimezone()
+    if due_time := environment_text(DUE_TIME_VARIABLE, ctx):
+        try:
+            moment = datetime.fromisoformat(str(due_time))
+        except ValueError:
+            raise FlowError(
+                f"{DUE_TIME_VARIABLE} is {due_time!r}, which is not a valid date for {name}. Set "
+                "it to an ISO 8601 date or time, or unset it."
+            ) from None
+    return name.replace(DATE_PLACEHOLDER, moment.date().isoformat())

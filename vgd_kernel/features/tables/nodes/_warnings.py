@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+
+from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._table import counted
+from vgd_kernel.model import Context
+from vgd_kernel.model.errors import PlatformError
 
 _QUOTED_OR_NUMBER = re.compile(r'("[^"]*")|(?:rows? )?\d+(?:[.,] ?\d+| and [\d,]+ more)*')
 
@@ -26,3 +32,15 @@ def summarize(warnings: Iterable[str]) -> list[str]:
     for first, *others in groups.values():
         lines += [f"{first} ({len(others):,} more like this.)"] if others[1:] else [first, *others]
     return lines
+
+
+def warn_of_leftovers(ctx: Context, count: Callable[[], int], noun: str, advice: str) -> None:
+    """Warn at the end of a job; this is no error, since a branch may send nothing on purpose."""
+
+    def check() -> None:
+        with contextlib.suppress(PlatformError):  # a run without the service is no job
+            if count() and ctx.service(Publishing).run_folder:  # type: ignore[type-abstract]
+                held = counted(count(), noun)
+                ctx.log(f"The job ended with {held} still waiting here. {advice}", level="warn")
+
+    ctx.on_close(check)

@@ -9,11 +9,14 @@ from typing import Any, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._extremes import Extremes
-from vgd_kernel.features.tables.nodes._series import FEWEST, WARMUP, Series, baseline_of, score_of
-from vgd_kernel.features.tables.nodes._series_table import Points, SeriesTable
-from vgd_kernel.features.tables.nodes._spikes import EPISODE_GAP, Spikes
-from vgd_kernel.features.tables.nodes._streams import STREAM_FORM, StreamNode
+from vgd_kernel.features.tables.nodes._series import (
+    MIN_VALUES,
+    WARMUP,
+    Series,
+    baseline_of,
+    score_of,
+)
+from vgd_kernel.features.tables.nodes._streams import STREAM_FORM, Points, SeriesTable, StreamNode
 from vgd_kernel.model import Context, Message, NodeSpec, Receive
 from vgd_kernel.model.form import hint
 
@@ -120,7 +123,7 @@ class Anomaly(StreamNode):
         suppressed = count(1)
 
         def handle(msg: Message, series: Series, time_s: float, value: float) -> None:
-            verdict = msg["anomaly"] = self._judge(series, time_s, value)
+            verdict = msg["anomaly"] = self._classify(series, time_s, value)
             if verdict.pop("alarm"):
                 ctx.emit([None, msg])
             elif verdict["reason"] and self.others == "suppress":
@@ -128,9 +131,9 @@ class Anomaly(StreamNode):
             else:
                 ctx.emit(msg)
 
-        return self.receiver(ctx, handle, self._judge_table)
+        return self.receiver(ctx, handle, self._classify_table)
 
-    async def _judge_table(self, ctx: Context, table: SeriesTable) -> tuple[Any, Any]:
+    async def _classify_table(self, ctx: Context, table: SeriesTable) -> tuple[Any, Any]:
         import pandas as pd
 
         frame = table.frame
@@ -141,7 +144,7 @@ class Anomaly(StreamNode):
             async for row, time_s, value in self.replay(ctx, points, series):
                 if not series.count and not self.season_s:
                     initial = self._initial_baseline(points, position)
-                verdicts[row] = self._judge(series, time_s, value, initial)
+                verdicts[row] = self._classify(series, time_s, value, initial)
                 position += 1
             if verdicts[points.rows[-1]]["score"] is None:
                 table.warnings.append("A series is too short to score, so only the limits apply.")
@@ -158,7 +161,7 @@ class Anomaly(StreamNode):
         last = min(start + WARMUP, len(times_s))
         while end < last and not 0 < self.gap_s < times_s[end] - times_s[end - 1]:
             end += 1
-        return baseline_of(points.values[start:end]) if end - start >= FEWEST else None
+        return baseline_of(points.values[start:end]) if end - start >= MIN_VALUES else None
 
     def _early_baseline(
         self, series: Series, time_s: float, value: float
@@ -168,9 +171,9 @@ class Anomaly(StreamNode):
             return None
         deviation = max(baseline[1], self.noise) * (WARMUP / series.count) ** 1.5
         is_extreme = score_of(value - baseline[0], deviation) > self.threshold
-        return baseline if is_extreme and (deviation or series.count >= FEWEST) else None
+        return baseline if is_extreme and (deviation or series.count >= MIN_VALUES) else None
 
-    def _judge(
+    def _classify(
         self,
         series: Series,
         time_s: float,
@@ -222,3 +225,140 @@ def _begins_episode(episode: dict[str, Any], reason: str | None) -> bool:
     is_new = reason not in episode
     episode.update({"normal": 0, "deviation": True, reason: True})
     return is_new
+
+
+EPISODE_GAP = 10
+"""This many normal values in a row end an episode."""
+
+WIDTH = 3
+"""A spike has at most this many anomalies, and ends after this many calm values."""
+
+CALM, BORDERLINE = 3.5, 6.0
+"""Scores between these are rare in Gaussian noise, and common in a heavy-tailed series."""
+
+BURST_WEIGHT = 0.25
+"""Weight of a value in a longer burst, where that of a borderline value is 1."""
+
+STEADY_SHARE, BY_CHANCE = 0.008, 2
+"""A steady series has at most this share of such values, plus this number."""
+
+MEMORY, BACKGROUND = 1000, 200
+"""The number of values that the share covers, and that a spike is compared with."""
+
+MAX_SPIKES = 30
+"""More spikes than this within `MEMORY` values are part of the signal, like a periodic task."""
+
+
+class Spikes:
+    """Detects isolated spikes, which raise an alarm even if they recur.
+
+    On a steady series, most anomalies are such spikes. The more often a series comes close to the
+    threshold, or stays beyond it, the further a spike must stand out from recent nonspike values.
+    The constants were chosen on the tuning half of the benchmark ``series``.
+    """
+
+    def __init__(self, data: dict[str, Any]) -> None:
+        """Wrap the state dict, which starts empty and is updated in place."""
+        if not data:  # run, normal and calm count values in a row
+            data.update(count=0, share=0.0, background=[], starts=[])
+            data.update(anomalies=0, run=0, normal=0, calm=0)
+        self._data = data
+
+    @property
+    def is_in_spike(self) -> bool:
+        """Whether the last value was an anomaly that is not yet part of a longer burst."""
+        return bool(0 < self._data["run"] <= WIDTH)
+
+    def add(self, size: float, score: float, *, is_anomaly: bool) -> bool:
+        """Learn a value's distance from the expected one; return whether it begins a spike."""
+        data = self._data
+        data["count"] += 1
+        if is_anomaly and not data["run"]:
+            recent = [at for at in data["starts"][-MAX_SPIKES:] if at > data["count"] - MEMORY]
+            data["starts"] = [*recent, data["count"]]
+        begins = is_anomaly and not data["anomalies"] and self._stands_out(size)
+        data["run"] = data["run"] + 1 if is_anomaly else 0
+        data["normal"] = 0 if is_anomaly else data["normal"] + 1
+        data["calm"] = 0 if is_anomaly or score > CALM else data["calm"] + 1
+        data["anomalies"] += is_anomaly
+        if data["normal"] >= EPISODE_GAP or data["anomalies"] <= WIDTH <= data["calm"]:
+            data["anomalies"] = 0
+        weight = BURST_WEIGHT * (data["run"] > WIDTH) if is_anomaly else CALM < score <= BORDERLINE
+        data["share"] += (weight - data["share"]) / min(data["count"], MEMORY)
+        data["background"].append(0.0 if self.is_in_spike else size)
+        del data["background"][:-BACKGROUND]
+        return begins
+
+    def _stands_out(self, size: float) -> bool:
+        data = self._data
+        if len(data["starts"]) > MAX_SPIKES:
+            return False
+        share: float = max(0.0, data["share"] - BY_CHANCE / min(data["count"], MEMORY))
+        return score_of(size, max(data["background"], default=0.0)) > (share / STEADY_SHARE) ** 2
+
+
+BLOCK, BLOCKS = 50, 100
+"""The extremes of each block of values are remembered, for this many blocks."""
+
+RECURRENCES = 2
+"""An extreme is normal once this many blocks have reached it."""
+
+EXTREME_SCORE = 5.0
+"""The score of a recurring extreme, just below the default threshold."""
+
+ISOLATION = 2.0
+"""A block's extreme counts as at most this multiple of the next one: lone spikes stay unusual."""
+
+WARMUP_BLOCKS = 4
+"""Blocks before shifts of the average are scored."""
+
+SMOOTHING = 0.1
+"""Weight of a new distance in the moving average that reveals small, lasting shifts."""
+
+_AVERAGE_DEVIATION = math.sqrt(SMOOTHING / (2 - SMOOTHING))
+"""Standard deviation of that average, for noise whose own is 1."""
+
+
+class Extremes:
+    """Adaptive anomaly score, based on the extremes that a series has repeatedly reached.
+
+    Real measurements have heavy tails, so they often exceed a multiple of the typical deviation.
+    This method widens the deviation until recurring extremes raise no alarm, unless they are
+    isolated spikes. The constants were chosen on the tuning half of the benchmark ``series``.
+    """
+
+    def __init__(self, data: dict[str, Any]) -> None:
+        """Wrap the state dict, which starts empty and is updated in place."""
+        if not data:  # the tracks: value above, value below, average above, average below
+            data.update(count=0, average=0.0, block=[[]] * 4, blocks=[], recurring=[0.0] * 4)
+        self._data = data
+
+    def score(self, distance: float, deviation: float, *, is_spike: bool) -> float:
+        """Score and learn a value's signed distance from the expected one."""
+        data = self._data
+        score = self._track(0, distance, deviation)
+        if not is_spike:  # it would linger in the average, and look like a shift
+            data["average"] += SMOOTHING * (distance - data["average"])
+        average = data["average"]
+        shift = self._track(2, average, deviation * _AVERAGE_DEVIATION)
+        if len(data["blocks"]) >= WARMUP_BLOCKS and average:
+            # a value that is back to normal is not blamed for those before it
+            score = max(score, shift * min(1.0, distance / average))
+        data["count"] += 1
+        if data["count"] % BLOCK == 0:
+            self._end_block()
+        return score
+
+    def _track(self, first: int, distance: float, deviation: float) -> float:
+        track, size, block = first + (distance < 0), abs(distance), self._data["block"]
+        extreme = max(self._data["recurring"][track], EXTREME_SCORE * deviation)
+        block[track] = sorted([*block[track], size])[-2:]
+        return score_of(size, extreme / EXTREME_SCORE)
+
+    def _end_block(self) -> None:
+        data = self._data
+        extremes = [min(top[1], ISOLATION * top[0]) if top[1:] else 0.0 for top in data["block"]]
+        blocks = data["blocks"] = [*data["blocks"][1 - BLOCKS :], extremes]
+        data["block"] = [[]] * 4
+        if len(blocks) >= RECURRENCES:
+            data["recurring"] = [sorted(track)[-RECURRENCES] for track in zip(*blocks, strict=True)]

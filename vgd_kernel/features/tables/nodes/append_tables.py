@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar
 
-from vgd_kernel.features.tables.nodes._leftovers import warn_of_leftovers
 from vgd_kernel.features.tables.nodes._planning import hold
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings, step_spec
 from vgd_kernel.features.tables.nodes._table import Table
+from vgd_kernel.features.tables.nodes._warnings import warn_of_leftovers
 from vgd_kernel.features.tables.nodes.join_tables import LONG_WAIT_S, MOST_WAITING, appended
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Receive
@@ -71,7 +71,7 @@ class AppendTables(TableStep):
                 ctx.log(_STALE, level="warn")
                 add_warnings(messages[0], [_STALE])
             tables = _tables([each.get("payload") for each in messages])
-            return await self.carry_out(ctx, messages[0], *tables)
+            return await self.execute(ctx, messages[0], *tables)
 
         return ctx.parallel(work, at_once=1)
 
@@ -93,7 +93,7 @@ class Rounds:
     """
 
     def __init__(self) -> None:
-        self.is_doubtful = self._goes_by_id = False
+        self.is_doubtful = self._matches_by_id = False
         self._waiting: list[tuple[str, float, Message]] = []
 
     def count_waiting(self) -> int:
@@ -108,13 +108,13 @@ class Rounds:
         """
         self._waiting.append((sender, time_s, msg))
         places = self._complete(wires, msg)
-        self._goes_by_id |= bool(places)
-        if not self._goes_by_id:
+        self._matches_by_id |= bool(places)
+        if not self._matches_by_id:
             places = self._complete(wires, None)
         taken = [self._waiting[at] for at in places]
         self._waiting = [each for at, each in enumerate(self._waiting) if at not in places]
         is_old = any(time_s - since_s > LONG_WAIT_S for _, since_s, _ in taken)
-        self.is_doubtful = not self._goes_by_id and (is_old or bool(self._waiting))
+        self.is_doubtful = not self._matches_by_id and (is_old or bool(self._waiting))
         if len(self._waiting) > MOST_WAITING + len(wires):
             del self._waiting[0]
             raise QueueFullError(

@@ -12,7 +12,7 @@ from vgd_kernel.features.tables.nodes._columns import bad_rows, read_number, row
 from vgd_kernel.features.tables.nodes._expression import operate
 from vgd_kernel.features.tables.nodes._expression_functions import is_empty
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, counted, literal, quoted
 from vgd_kernel.features.tables.nodes.filter_rows import Condition
@@ -73,7 +73,7 @@ class Check(Item):
             code = f"require_columns({table}, {literal(list(self.columns))}{exactly})"
         try:
             if table.frame is not None:
-                work_out(code, {table.name: table.frame})
+                evaluate(code, {table.name: table.frame})
         except ValueError as error:
             advice = "Check the source, or change the rule."
             raise FieldError(f"{error} {advice}", field=f"{field}.test") from None
@@ -185,7 +185,7 @@ class CheckTable(TableStep):
         yield from self._table_checks(table)
         problems = _problems(self.rules, table)
         if table.frame is not None:
-            self._report(table, work_out(problems, {table.name: table.frame}))
+            self._report(table, evaluate(problems, {table.name: table.frame}))
         yield f"valid_rows({table}, {problems}{', fail=True' * (self.action == 'fail')})"
 
     def _report(self, table: Table, problems: dict[str, Any]) -> None:
@@ -228,7 +228,7 @@ class CheckTable(TableStep):
 
         async def work(msg: Message) -> Message | None:
             table = msg.get("payload")
-            valid = await self.carry_out(ctx, msg, table)
+            valid = await self.execute(ctx, msg, table)
             if step is not None:
                 rows, _ = await asyncio.to_thread(step.apply, table)
                 ctx.outputs[1](clone({**msg, "payload": rows}))

@@ -15,8 +15,8 @@ from vgd_kernel.features.tables.nodes._frames import (
     shape_frame,
     to_frame,
 )
-from vgd_kernel.features.tables.nodes._leftovers import warn_of_leftovers
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table
+from vgd_kernel.features.tables.nodes._warnings import warn_of_leftovers
 from vgd_kernel.model import (
     UNDEFINED,
     ByField,

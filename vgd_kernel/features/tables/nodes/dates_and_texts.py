@@ -13,7 +13,7 @@ from pydantic import Field
 from vgd_kernel.features.tables.nodes._columns import parsed_dates, texts
 from vgd_kernel.features.tables.nodes._expression_functions import check_pattern
 from vgd_kernel.features.tables.nodes._expression_values import Scope
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError
@@ -252,7 +252,7 @@ def read_dates(table: Table, name: str, order: Order, format: str) -> str:
 
 def _unread(table: Table, source: str, format: str) -> int:
     """Return how many cells a guessed format cannot read; an exported script allows no more."""
-    return int(work_out(f"count_unread({source}, {literal(format)})", {table.name: table.frame}))
+    return int(evaluate(f"count_unread({source}, {literal(format)})", {table.name: table.frame}))
 
 
 def _guess(table: Table, name: str, order: Order) -> str:

@@ -11,9 +11,8 @@ from typing import Any, Literal, Self
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._backtest import Backtest, Candidates, Estimate
-from vgd_kernel.features.tables.nodes._series import FEWEST, Outlook, Series
-from vgd_kernel.features.tables.nodes._series_table import Points, SeriesTable
-from vgd_kernel.features.tables.nodes._streams import STREAM_FORM, StreamNode
+from vgd_kernel.features.tables.nodes._series import MIN_VALUES, Outlook, Series
+from vgd_kernel.features.tables.nodes._streams import STREAM_FORM, Points, SeriesTable, StreamNode
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Context, Message, NodeSpec, Receive
 from vgd_kernel.model.errors import MessageError
@@ -26,7 +25,9 @@ MOST_STEPS = 2000
 TESTED_ROWS = 500
 """The last rows of a series, on which the methods are compared."""
 
-_TOO_SHORT = f"A forecast needs {FEWEST} values at different times, after the first season if any."
+_TOO_SHORT = (
+    f"A forecast needs {MIN_VALUES} values at different times, after the first season if any."
+)
 
 
 class Forecast(StreamNode):
@@ -201,7 +202,7 @@ def _future(table: SeriesTable, points: Points, horizon_s: float) -> tuple[Any, 
     import pandas as pd
 
     gaps_s = [after - before for before, after in pairwise(points.times_s) if after > before]
-    if len(gaps_s) < FEWEST - 1:
+    if len(gaps_s) < MIN_VALUES - 1:
         return [], []
     step_s = median_low(gaps_s)
     steps = range(1, max(1, round(horizon_s / step_s)) + 1)

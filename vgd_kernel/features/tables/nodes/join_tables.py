@@ -16,7 +16,6 @@ from vgd_kernel.features.tables.nodes._columns import (
 )
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._helpers import functions
-from vgd_kernel.features.tables.nodes._leftovers import warn_of_leftovers
 from vgd_kernel.features.tables.nodes._planning import hold
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings, step_spec
 from vgd_kernel.features.tables.nodes._table import (
@@ -26,6 +25,7 @@ from vgd_kernel.features.tables.nodes._table import (
     literal,
     quoted,
 )
+from vgd_kernel.features.tables.nodes._warnings import warn_of_leftovers
 from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview
 from vgd_kernel.model import Context, Label, Message, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError, QueueFullError
@@ -225,7 +225,7 @@ class JoinTables(TableStep):
                     ctx.log(pairing.doubt, level="warn")
                     add_warnings(first, [pairing.doubt])
                 try:
-                    ctx.emit(await self.carry_out(ctx, first, *tables))
+                    ctx.emit(await self.execute(ctx, first, *tables))
                 except ExpressionError as error:
                     ctx.error(error, first)
 

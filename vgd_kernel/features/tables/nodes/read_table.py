@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._formats.terms import (
+from vgd_kernel.features.tables.nodes._formats.options import (
     ColumnType,
     DateOrder,
     Format,

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, REPORT_MIME, Publishing
-from vgd_kernel.features.tables.nodes._file_date import with_date
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, counted
+from vgd_kernel.features.tables.nodes._table_files import with_date
 from vgd_kernel.features.tables.nodes._warnings import summarize
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import (

@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.model import Publishing
-from vgd_kernel.features.tables.nodes._file_date import with_date
-from vgd_kernel.features.tables.nodes._formats.terms import Format, Options, TableError
+from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table, counted
@@ -26,6 +25,7 @@ from vgd_kernel.features.tables.nodes._table_files import (
     locator,
     name_of,
     separator_of,
+    with_date,
 )
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field

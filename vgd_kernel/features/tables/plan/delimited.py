@@ -32,12 +32,17 @@ from vgd_kernel.features.tables.nodes._formats.columns import (
 from vgd_kernel.features.tables.nodes._formats.dates import looks_like_date
 from vgd_kernel.features.tables.nodes._formats.delimited import SAMPLE_BYTES, TAIL_BYTES
 from vgd_kernel.features.tables.nodes._formats.files import read_file
-from vgd_kernel.features.tables.nodes._formats.names import is_code_name
 from vgd_kernel.features.tables.nodes._formats.numbers import count, looks_like_number, matches
+from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, Rule, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import joined
-from vgd_kernel.features.tables.nodes._formats.script_reading import EXCUSES, MEAN, NOTHING, TOTAL
+from vgd_kernel.features.tables.nodes._formats.script_reading import (
+    ERROR_MARKERS,
+    MEAN,
+    NULL_MARKERS,
+    TOTAL,
+)
 from vgd_kernel.features.tables.nodes._formats.sources import Source
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, Rule, quoted
+from vgd_kernel.features.tables.nodes._table import is_code_name
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 from vgd_kernel.features.tables.plan.line_shapes import RegularShapes, distinct_shapes
 from vgd_kernel.features.tables.plan.work import Work
@@ -69,7 +74,7 @@ _DATES = {"%Y-%m-%d": _DAY} | {
     for gap in " T"
     for format, seconds in (("", ""), (":%S", ":[0-5][0-9]"))
 }
-_NOT_TEXT = NOTHING | EXCUSES | {*TRUE, *FALSE}
+_NOT_TEXT = NULL_MARKERS | ERROR_MARKERS | {*TRUE, *FALSE}
 
 
 @dataclass(slots=True)

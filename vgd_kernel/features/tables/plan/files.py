@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError
+from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, TableError
 
 if TYPE_CHECKING:
     import polars as pl

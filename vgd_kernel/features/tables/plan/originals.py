@@ -13,9 +13,9 @@ from pathlib import Path
 import pandas as pd
 
 from vgd_kernel.features.tables.nodes._formats.files import read_file
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import joined
 from vgd_kernel.features.tables.nodes._formats.sources import Source
-from vgd_kernel.features.tables.nodes._formats.terms import Options, TableError
 from vgd_kernel.features.tables.plan.files import ChangedError, File
 from vgd_kernel.features.tables.plan.scratch import scratch_folder
 from vgd_kernel.features.tables.plan.work import Work

@@ -16,9 +16,9 @@ import pyarrow as pa
 from pyarrow import parquet
 
 from vgd_kernel.features.tables.nodes._formats.files import read_file
+from vgd_kernel.features.tables.nodes._formats.options import Options, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import Part, joined
 from vgd_kernel.features.tables.nodes._formats.sources import Source
-from vgd_kernel.features.tables.nodes._formats.terms import Options, quoted
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 
 _UNNAMED_INDEX = "__index_level_0__"

@@ -12,7 +12,7 @@ from importlib import metadata, util
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading
+from vgd_kernel.features.tables.nodes._formats.options import Options, Reading
 from vgd_kernel.features.tables.plan.files import NotScannedError
 from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings

@@ -11,9 +11,9 @@ from pandas.api.types import infer_dtype
 from pyarrow import parquet
 
 from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._formats.options import TableError
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, json_text, plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES
-from vgd_kernel.features.tables.nodes._formats.terms import TableError
 from vgd_kernel.features.tables.nodes._formats.writing import Style
 from vgd_kernel.features.tables.plan.table import Spooled
 from vgd_kernel.features.tables.plan.work import Work

@@ -10,7 +10,7 @@ from pathlib import Path
 import polars as pl
 import pyarrow as pa
 
-from vgd_kernel.features.tables.nodes._formats.terms import Options
+from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.plan.delimited import scan_delimited
 from vgd_kernel.features.tables.plan.files import (

@@ -19,9 +19,9 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.sources import local_files
-from vgd_kernel.features.tables.nodes._formats.terms import Options, TableError
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows

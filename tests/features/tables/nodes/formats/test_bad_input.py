@@ -14,8 +14,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.features.tables.nodes._formats import delimited, sources
+from vgd_kernel.features.tables.nodes._formats.options import Options, Reading
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading
 from vgd_kernel.model.errors import FlowError
 
 DAY = pd.Timestamp("2024-03-04")
@@ -71,7 +71,7 @@ def test_a_file_that_is_not_there_is_named_with_those_like_it(tmp_path: Path) ->
 
 
 def test_a_packed_file_has_a_limit(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sources, "MOST_BYTES", 1000)
+    monkeypatch.setattr(sources, "MAX_BYTES", 1000)
     with pytest.raises(FlowError, match="larger than"):
         read(gzip.compress(b"a\n" * 1000))
 

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from vgd_kernel.features.tables.nodes._formats import delimited
+from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.terms import Options
 from vgd_kernel.model.errors import FlowError
 
 ROWS = 130

@@ -16,8 +16,8 @@ import pytest
 from pandas.testing import assert_frame_equal
 from pyarrow import parquet
 
+from vgd_kernel.features.tables.nodes._formats.options import Options, Reading
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._page.tiles import tiles_of
 from vgd_kernel.features.tables.publishing import LocalPublishing

@@ -11,8 +11,8 @@ import pytest
 from pandas.testing import assert_frame_equal
 
 from vgd_kernel import Flow
+from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.terms import Options
 
 TODAY = "city;zip;amount\nBonn;10115;1,5\nUlm;80331;2,5\n"
 

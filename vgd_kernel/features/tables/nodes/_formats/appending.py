@@ -11,11 +11,11 @@ from pathlib import Path
 import pandas as pd
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
+from vgd_kernel.features.tables.nodes._formats.dates import align_zones
+from vgd_kernel.features.tables.nodes._formats.options import Options, Rule, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.script_reading import stacked
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, json_text, write_text
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Rule, listed, quoted
-from vgd_kernel.features.tables.nodes._formats.zones import align_zones
 from vgd_kernel.features.tables.nodes._table import kind_of
 
 _COMMA_NUMBER = re.compile(r"[;\n]-?\d+,\d+(?![^;\r\n])")

@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.nodes._definitions import definitions
 from vgd_kernel.features.tables.nodes._formats import script_reading
 from vgd_kernel.features.tables.nodes._formats.cells import text_of
 from vgd_kernel.features.tables.nodes._formats.columns import NARROW, TRIM
-from vgd_kernel.features.tables.nodes._formats.names import is_code_name
+from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import Part, joined, read_parts
 from vgd_kernel.features.tables.nodes._formats.script_reading import (
     has_only_values,
@@ -22,9 +22,8 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
     row_text,
 )
 from vgd_kernel.features.tables.nodes._formats.sources import without_secrets
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError
 from vgd_kernel.features.tables.nodes._helpers import notation, strings
-from vgd_kernel.features.tables.nodes._table import PandasCode, literal
+from vgd_kernel.features.tables.nodes._table import PandasCode, is_code_name, literal
 
 _LINE_LENGTH = 88
 _KINDS = {

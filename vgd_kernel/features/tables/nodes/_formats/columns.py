@@ -19,23 +19,15 @@ from vgd_kernel.features.tables.nodes._formats.dates import (
     looks_like_date,
     read_dates,
 )
-from vgd_kernel.features.tables.nodes._formats.names import is_code_name
 from vgd_kernel.features.tables.nodes._formats.numbers import (
     NotNumbersError,
     count,
     looks_like_number,
     matches,
+    plain_integers,
     read_numbers,
-    whole_numbers,
 )
-from vgd_kernel.features.tables.nodes._formats.script_reading import (
-    DURATION,
-    EXCUSES,
-    NOTHING,
-    SPELLED,
-    read_durations,
-)
-from vgd_kernel.features.tables.nodes._formats.terms import (
+from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
     Rule,
@@ -44,6 +36,14 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     quoted,
     row_numbers,
 )
+from vgd_kernel.features.tables.nodes._formats.script_reading import (
+    DURATION,
+    ERROR_MARKERS,
+    NULL_MARKERS,
+    SPELLED,
+    read_durations,
+)
+from vgd_kernel.features.tables.nodes._table import is_code_name
 from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.times import zone_name
 
@@ -230,7 +230,7 @@ def type_column(column: Column, options: Options) -> TypedColumn:
         kind = "text"  # times of day
     if kind == "text":
         return _as_text(column)
-    if kind == "number" and not own_kind and (whole := whole_numbers(column.texts)) is not None:
+    if kind == "number" and not own_kind and (whole := plain_integers(column.texts)) is not None:
         return TypedColumn(whole, Rule("number"))
     try:
         return _converted(column, kind, options, sample)
@@ -285,8 +285,8 @@ def _converted(column: Column, kind: str, options: Options, sample: list[str]) -
     places = pc.indices_nonzero(is_left_out)
     left_out = texts.filter(is_left_out)
     rule.blanks = pc.unique(left_out).to_pylist()
-    is_misfit = pc.invert(_is_among(left_out, NOTHING | {""}))
-    is_invalid = pc.and_not(is_misfit, _is_among(left_out, EXCUSES))
+    is_misfit = pc.invert(_is_among(left_out, NULL_MARKERS | {""}))
+    is_invalid = pc.and_not(is_misfit, _is_among(left_out, ERROR_MARKERS))
     invalid = left_out.filter(is_invalid)
     fitting = len(values) - values.null_count
     rule.has_own_values = column.values is not None
@@ -348,7 +348,7 @@ def _sample(texts: Any) -> list[str]:
 def _likely_kind(sample: list[str]) -> str:
     if not "".join(sample).isascii():
         sample = [unicodedata.normalize("NFKC", cell) for cell in sample]
-    blanks = NOTHING | EXCUSES
+    blanks = NULL_MARKERS | ERROR_MARKERS
     cells = [cell for cell in map(str.strip, sample) if cell and cell.lower() not in blanks]
     if cells and all(cell.lower() in TRUE + FALSE for cell in cells):
         return "boolean"

@@ -9,9 +9,8 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from vgd_kernel.features.tables.nodes._formats.options import DateOrder, Rule
 from vgd_kernel.features.tables.nodes._formats.script_reading import local_times
-from vgd_kernel.features.tables.nodes._formats.terms import DateOrder, Rule
-from vgd_kernel.features.tables.nodes._formats.zones import MIXED_ZONES
 from vgd_kernel.features.tables.nodes._helpers.times import zone_of
 
 MAX_FORMATS = 8
@@ -224,3 +223,32 @@ def _to_english(cells: pd.Series[Any]) -> list[tuple[str, str]]:
         if month and word.lower() not in (month, month[:3]):
             steps.append((rf"(^|[\d\W]){word}($|[\d\W])", rf"\1{month[:3].title()}\2"))
     return steps
+
+
+MIXED_ZONES = (
+    "has UTC offsets of several time zones, so its times were converted to UTC and may fall on "
+    'other days. Choose a zone with "dates and text", or set the column type to text'
+)
+"""A warning, to follow the column's name."""
+
+
+def align_zones(frames: list[pd.DataFrame]) -> list[str]:
+    """Give files with different UTC offsets one zone; return columns that fell back to UTC."""
+    zoned: dict[str, dict[int, pd.Series[Any]]] = {}
+    for at, frame in enumerate(frames):
+        for name, dtype in frame.dtypes.items():
+            if isinstance(dtype, pd.DatetimeTZDtype):
+                zoned.setdefault(str(name), {})[at] = frame[name]
+    without_zone = []
+    for name, columns in zoned.items():
+        if len({str(column.dt.tz) for column in columns.values()}) > 1:
+            moments = pd.concat(
+                [c.dt.tz_convert("UTC") for c in columns.values()], ignore_index=True
+            )
+            local = pd.concat([c.dt.tz_localize(None) for c in columns.values()], ignore_index=True)
+            zone = zone_of(moments, local)
+            without_zone += [] if zone else [name]
+            for at, column in columns.items():
+                frames[at] = frames[at].copy(deep=False)
+                frames[at][name] = column.dt.tz_convert(zone or "UTC")
+    return without_zone

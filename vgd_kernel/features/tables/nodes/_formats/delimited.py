@@ -23,31 +23,31 @@ from vgd_kernel.features.tables.nodes._formats.encodings import (
     encoding_of,
     report_encoding,
 )
-from vgd_kernel.features.tables.nodes._formats.footer import find_footer
 from vgd_kernel.features.tables.nodes._formats.grid import cells_of, describe
 from vgd_kernel.features.tables.nodes._formats.layout import (
     END_ROWS,
     Header,
     column_names,
     filled,
+    find_footer,
     find_header,
     is_value,
 )
-from vgd_kernel.features.tables.nodes._formats.names import is_code_name
-from vgd_kernel.features.tables.nodes._formats.numbers import count, plain_fractions, whole_numbers
-from vgd_kernel.features.tables.nodes._formats.separators import (
-    Dialect,
-    dialect_of,
-    first_rows,
-    split,
-)
-from vgd_kernel.features.tables.nodes._formats.terms import (
+from vgd_kernel.features.tables.nodes._formats.numbers import count, plain_fractions, plain_integers
+from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
     Rule,
     TableError,
     quoted,
 )
+from vgd_kernel.features.tables.nodes._formats.separators import (
+    Dialect,
+    dialect_of,
+    first_rows,
+    split,
+)
+from vgd_kernel.features.tables.nodes._table import is_code_name
 
 SAMPLE_BYTES = 128 * 1024
 """Bytes sampled to detect the layout; files up to this size do not use Arrow."""
@@ -275,7 +275,7 @@ def _columns(
         ArrowInvalid: A cell has the wrong type, or a row has the wrong width.
     """
     readers: dict[Any, Callable[[Any], Any]] = {
-        pa.int64(): whole_numbers,
+        pa.int64(): plain_integers,
         pa.float64(): partial(plain_fractions, decimal=decimal),
     }
     converting = csv.ConvertOptions(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import codecs
 
-from vgd_kernel.features.tables.nodes._formats.terms import Options, Reading, TableError
+from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, TableError
 from vgd_kernel.system.encodings import detect_encoding, is_certain, marked_encoding
 
 

@@ -20,12 +20,8 @@ from vgd_kernel.features.tables.nodes._formats.columns import (
     type_columns,
 )
 from vgd_kernel.features.tables.nodes._formats.delimited import read_delimited
-from vgd_kernel.features.tables.nodes._formats.footer import is_plain_label
-from vgd_kernel.features.tables.nodes._formats.layout import filled
-from vgd_kernel.features.tables.nodes._formats.records import read_database, read_json
-from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL, from_arrow
-from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
-from vgd_kernel.features.tables.nodes._formats.terms import (
+from vgd_kernel.features.tables.nodes._formats.layout import filled, is_plain_label
+from vgd_kernel.features.tables.nodes._formats.options import (
     Format,
     Options,
     Reading,
@@ -33,6 +29,9 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     listed,
     quoted,
 )
+from vgd_kernel.features.tables.nodes._formats.records import read_database, read_json
+from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL, from_arrow
+from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
 from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
 from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
 

@@ -7,15 +7,15 @@ from dataclasses import replace
 from functools import partial
 
 from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of
-from vgd_kernel.features.tables.nodes._formats.footer import find_footer
 from vgd_kernel.features.tables.nodes._formats.layout import (
     END_ROWS,
     Header,
     Row,
     column_names,
     filled,
+    find_footer,
 )
-from vgd_kernel.features.tables.nodes._formats.terms import (
+from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Outline,
     Reading,
@@ -26,7 +26,7 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
 from vgd_kernel.model.errors import BadRows
 
 _NAMED_ROWS = 5
-_MOST_ADDED_CELLS = 20_000_000
+_MAX_ADDED_CELLS = 20_000_000
 
 
 def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Reading) -> Cells:
@@ -68,7 +68,7 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
             reading.warnings.append(f"Cells may be shifted by an extra separator in {places}.")
     added = max(excess, default=0)
     is_misread = sum(cells > 1 for cells in excess) > max(1, len(data) / 5)
-    if is_misread or (added - 1) * len(data) > _MOST_ADDED_CELLS:
+    if is_misread or (added - 1) * len(data) > _MAX_ADDED_CELLS:
         error = TableError(
             f"row {long[0]} has {len(rows[long[0] - 1])} cells, and {len(long) - 1:,} more rows "
             f"also have too many; expected {width} columns. Check the separator and the header "
@@ -77,12 +77,12 @@ def cells_of(rows: Sequence[Row], header: Header, options: Options, reading: Rea
         )
         error.bad_rows = bad_rows(long)
         raise error
-    kept = (
+    extra_note = (
         f'the extra cells were kept from "column {width + 1}" on. Cells are shifted if a '
         "separator within a cell is not quoted"
     )
     for wrong, amount, outcome, outcomes in (
-        (long, "more", kept, kept),
+        (long, "more", extra_note, extra_note),
         (short, "fewer", "the remaining cells were left empty", "the rest were left empty"),
     ):
         if len(wrong) == 1 or (wrong and options.is_strict):

@@ -10,8 +10,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from vgd_kernel.features.tables.nodes._formats.options import Rule, quoted
 from vgd_kernel.features.tables.nodes._formats.script_reading import MONTH
-from vgd_kernel.features.tables.nodes._formats.terms import Rule, quoted
 from vgd_kernel.features.tables.nodes._helpers.notation import (
     BARE_STEPS,
     GROUPING,
@@ -56,7 +56,7 @@ def count(mask: Any) -> int:
     return int(pc.sum(mask).as_py() or 0)
 
 
-def whole_numbers(texts: Any) -> Any:
+def plain_integers(texts: Any) -> Any:
     """Fast path: parse a column of only plain integers; otherwise return None."""
     try:
         values = texts.cast(pa.int64())

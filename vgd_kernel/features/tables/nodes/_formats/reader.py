@@ -7,21 +7,21 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.tables.nodes._formats.dates import MIXED_ZONES, align_zones
 from vgd_kernel.features.tables.nodes._formats.files import read_file
-from vgd_kernel.features.tables.nodes._formats.script_reading import stacked
-from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
-from vgd_kernel.features.tables.nodes._formats.terms import (
+from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
     TableError,
     listed,
     quoted,
 )
-from vgd_kernel.features.tables.nodes._formats.zones import MIXED_ZONES, align_zones
+from vgd_kernel.features.tables.nodes._formats.script_reading import stacked
+from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
 from vgd_kernel.features.tables.nodes._table import kind_of, no_column
 from vgd_kernel.features.tables.nodes._warnings import pattern_of, summarize
 
-_MOST_REMARKS = 30
+_MAX_REMARKS = 30
 
 Part = tuple[Source, Reading]
 
@@ -50,7 +50,7 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
                     break
                 options.progress(f"reading {source.name}")
                 parts.append((source, _read(source, options)))
-            return _in_accord(parts, options) if parts[1:] else parts
+            return _reconcile(parts, options) if parts[1:] else parts
     except (OSError, ValueError) as error:  # the second: a name with a NUL in it
         if not isinstance(error, OSError) and "null" not in str(error):
             raise
@@ -68,7 +68,7 @@ def _read(source: Source, options: Options) -> Reading:
         raise TableError(f"{source.name}: {error}", field=error.field) from None
 
 
-def _in_accord(parts: list[Part], options: Options) -> list[Part]:
+def _reconcile(parts: list[Part], options: Options) -> list[Part]:
     """Reread the files whose column types disagree with the other files."""
     settled: dict[str, Any] = {}
     for key, name in (("decimal", "decimal"), ("dateOrder", "date_order")):
@@ -85,14 +85,14 @@ def _in_accord(parts: list[Part], options: Options) -> list[Part]:
             if column.count():
                 kind = kind_of(column) + " with a time zone" * hasattr(column.dtype, "tz")
                 kinds.setdefault(_folded(label), {}).setdefault(kind, source.name)
-    torn = {name: files for name, files in kinds.items() if len(files) > 1}
-    torn = _mixed_units(parts, options) | torn
+    conflicts = {name: files for name, files in kinds.items() if len(files) > 1}
+    conflicts = _mixed_units(parts, options) | conflicts
     for at, (source, part) in enumerate(parts):
-        names = [name for name in part.frame.columns if _folded(name) in torn]
+        names = [name for name in part.frame.columns if _folded(name) in conflicts]
         if any(kind_of(part.frame[name]) != "text" for name in names):
             types: dict[str, Any] = {**options.types, **dict.fromkeys(names, "text")}
             parts[at] = source, _read(source, replace(options_of.get(at, options), types=types))
-    for name, files in torn.items():
+    for name, files in conflicts.items():
         places = " and ".join(f"{kind} in {file}" for kind, file in files.items())
         parts[0][1].warnings.append(f"Column {quoted(name)} was read as text: it is {places}.")
     return parts
@@ -118,7 +118,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
     Raises:
         FieldError: They have different columns, or lack one whose type is set.
     """
-    first, whole = parts[0][0], replace(parts[0][1], notes=[], warnings=[], files=[])
+    first, combined = parts[0][0], replace(parts[0][1], notes=[], warnings=[], files=[])
     names = list(parts[0][1].frame.columns)
     spellings = {_folded(name): name for name in names}
     frames = []
@@ -127,28 +127,28 @@ def joined(parts: list[Part], options: Options) -> Reading:
         if parts[1:] and len({_folded(name) for name in frame.columns}) == len(frame.columns):
             frame = frame.rename(columns=lambda name: spellings.get(_folded(name), name))
         if set(frame.columns) != set(names) and not options.joins_columns:
-            raise _different(source, list(frame.columns), first, names)
+            raise _column_mismatch(source, list(frame.columns), first, names)
         if options.file_column:
             if options.file_column in frame.columns:
                 text = f"{source.name} already has a column named {quoted(options.file_column)}."
                 raise TableError(text, field="fileColumn")
             frame = frame.assign(**{options.file_column: source.name})
         frames.append(frame)
-        whole.files.append(source.name)
-        whole.is_cut |= part.is_cut
+        combined.files.append(source.name)
+        combined.is_cut |= part.is_cut
     without_zone = align_zones(frames) if frames[1:] else []
-    whole.frame = stacked(frames) if frames[1:] else frames[0]
+    combined.frame = stacked(frames) if frames[1:] else frames[0]
     for at, name in enumerate(options.types):
-        if name not in whole.frame.columns:
-            raise no_column(name, whole.frame.columns, field=f"types.{at}.column")
+        if name not in combined.frame.columns:
+            raise no_column(name, combined.frame.columns, field=f"types.{at}.column")
     notes = [(source.name, part.notes) for source, part in parts]
-    whole.notes = _by_file(notes) if parts[1:] else summarize(notes[0][1])
-    whole.warnings = _by_file([(source.name, part.warnings) for source, part in parts])
-    whole.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
-    for remarks in (whole.notes, whole.warnings):
-        if remarks[_MOST_REMARKS + 1 :]:
-            remarks[_MOST_REMARKS:] = [f"And {len(remarks) - _MOST_REMARKS:,} more."]
-    return whole
+    combined.notes = _by_file(notes) if parts[1:] else summarize(notes[0][1])
+    combined.warnings = _by_file([(source.name, part.warnings) for source, part in parts])
+    combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
+    for remarks in (combined.notes, combined.warnings):
+        if remarks[_MAX_REMARKS + 1 :]:
+            remarks[_MAX_REMARKS:] = [f"And {len(remarks) - _MAX_REMARKS:,} more."]
+    return combined
 
 
 def _by_file(remarks: list[tuple[str, list[str]]]) -> list[str]:
@@ -170,11 +170,11 @@ def _folded(name: Any) -> str:
     return str(name).casefold()
 
 
-def _different(source: Source, own: list[str], first: Source, names: list[str]) -> TableError:
-    lacks = [name for name in names if name not in own]
-    has = [name for name in own if name not in names]
+def _column_mismatch(source: Source, own: list[str], first: Source, names: list[str]) -> TableError:
+    missing = [name for name in names if name not in own]
+    extra = [name for name in own if name not in names]
     seen = [
-        f"{verb} {listed(each)}" for verb, each in (("is missing", lacks), ("has", has)) if each
+        f"{verb} {listed(each)}" for verb, each in (("is missing", missing), ("has", extra)) if each
     ]
     return TableError(
         f"{source.name} {' and '.join(seen)}, unlike {first.name}. Select files with the same "

@@ -18,9 +18,7 @@ from vgd_kernel.features.tables.nodes._formats.encodings import (
 )
 from vgd_kernel.features.tables.nodes._formats.grid import cells_of
 from vgd_kernel.features.tables.nodes._formats.layout import find_header
-from vgd_kernel.features.tables.nodes._formats.script_reading import flat_row
-from vgd_kernel.features.tables.nodes._formats.script_writing import sql_name
-from vgd_kernel.features.tables.nodes._formats.terms import (
+from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
     TableError,
@@ -28,6 +26,8 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
     listed,
     quoted,
 )
+from vgd_kernel.features.tables.nodes._formats.script_reading import flat_row
+from vgd_kernel.features.tables.nodes._formats.script_writing import sql_name
 from vgd_kernel.features.tables.nodes._formats.workbooks import choose
 from vgd_kernel.system.sqlite import opened
 

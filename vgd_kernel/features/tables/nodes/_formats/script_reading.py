@@ -21,10 +21,10 @@ from vgd_kernel.features.tables.nodes._helpers.notation import (
 )
 from vgd_kernel.features.tables.nodes._helpers.strings import as_strings, text_is_object
 
-NOTHING = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
+NULL_MARKERS = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
 """Common markers for a missing value. Text columns keep them: NA is Namibia."""
 
-EXCUSES = frozenset({
+ERROR_MARKERS = frozenset({
     "n/a", "n.a.", "k.a.", "?", "..", "...", "--", "#n/a", "#nv", "#div/0!", "#value!", "#wert!",
     "#ref!", "#num!", "#name?", "missing",
 })  # fmt: skip
@@ -90,25 +90,25 @@ def table_body(
     rows: pd.DataFrame, header: list[str], names: list[str], footer: Any = (), last: str = ""
 ) -> pd.DataFrame:
     """Return the named columns between the expected header and footer, without empty rows."""
-    found = [row_text(row) for row in rows.head(len(header)).to_numpy()]
-    require(found == header, f"The header is {found}; expected {header}")
+    actual = [row_text(row) for row in rows.head(len(header)).to_numpy()]
+    require(actual == header, f"The header is {actual}; expected {header}")
     require(isinstance(rows.index, pd.RangeIndex), "The rows have more cells than expected")
     rows = rows.iloc[len(header) :].reindex(columns=range(max(len(names), rows.shape[1])))
     is_filled = rows.notna() & as_strings(rows).apply(lambda cells: cells.str.strip()).ne("")
     rows = rows[is_filled.any(axis=1)]
-    found = [row_shape(row) for row in rows.tail(len(footer)).to_numpy()]
-    require(found == list(footer), f"The footer is {found}; expected {footer}")
+    actual = [row_shape(row) for row in rows.tail(len(footer)).to_numpy()]
+    require(actual == list(footer), f"The footer is {actual}; expected {footer}")
     rows = rows.head(len(rows) - len(footer))
-    kept = [at for at, name in enumerate(names) if name]
+    used = [at for at, name in enumerate(names) if name]
     require(
-        not is_filled.loc[rows.index].drop(columns=kept).any(axis=None), "A row has extra cells"
+        not is_filled.loc[rows.index].drop(columns=used).any(axis=None), "A row has extra cells"
     )
-    suspects = rows[rows[kept[-1]].isin("|".join(header).split("|"))].to_numpy()
-    require(not kept[1:] or not {*header} & {*map(row_text, suspects)}, "The header is repeated")
-    for row in rows[kept].tail(1).to_numpy():
+    suspects = rows[rows[used[-1]].isin("|".join(header).split("|"))].to_numpy()
+    require(not used[1:] or not {*header} & {*map(row_text, suspects)}, "The header is repeated")
+    for row in rows[used].tail(1).to_numpy():
         is_expected = row_shape(row) == last or not may_be_footer(row)
         require(last == "any" or is_expected, f"The last row may be a footer: {row_text(row)}")
-    return rows[kept].set_axis([names[at] for at in kept], axis=1).reset_index(drop=True)
+    return rows[used].set_axis([names[at] for at in used], axis=1).reset_index(drop=True)
 
 
 def require_total(figure: float, total: pd.Series) -> None:
@@ -120,7 +120,7 @@ def require_total(figure: float, total: pd.Series) -> None:
 def present(cells: pd.Series) -> pd.Series:
     """Return trimmed strings, without the markers for a missing value."""
     cells = as_strings(cells).str.strip()
-    return cells.mask(cells.str.lower().isin({"", *NOTHING, *EXCUSES}))
+    return cells.mask(cells.str.lower().isin({"", *NULL_MARKERS, *ERROR_MARKERS}))
 
 
 def narrowed(values: pd.Series) -> pd.Series:

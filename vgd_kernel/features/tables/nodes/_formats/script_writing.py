@@ -207,16 +207,16 @@ def for_excel(column: pd.Series) -> list[Any]:
     cells = cells_of(column)
     for at, cell in enumerate(cells):
         if isinstance(cell, int | float):
-            is_kept = abs(cell) < (_EXACT_IN_EXCEL if isinstance(cell, int) else float("inf"))
+            is_exact = abs(cell) < (_EXACT_IN_EXCEL if isinstance(cell, int) else float("inf"))
         elif isinstance(cell, Decimal):
-            is_kept = cell.is_finite() and Decimal(f"{cell:.15g}") == cell
+            is_exact = cell.is_finite() and Decimal(f"{cell:.15g}") == cell
             cells[at] = float(cell)
         elif isinstance(cell, datetime.timedelta | datetime.time):
-            is_kept = not getattr(cell, "tzinfo", None)
+            is_exact = not getattr(cell, "tzinfo", None)
         else:
             is_date = isinstance(cell, datetime.date) and not getattr(cell, "tzinfo", None)
-            is_kept = cell is None or (is_date and cell.year >= 1900)
-        if not is_kept:
+            is_exact = cell is None or (is_date and cell.year >= 1900)
+        if not is_exact:
             cells[at] = str(cell)
             if len(cells[at]) > EXCEL_CHARACTERS:
                 raise ValueError(

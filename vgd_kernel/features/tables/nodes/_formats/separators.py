@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from vgd_kernel.features.tables.nodes._formats.dates import looks_like_date
 from vgd_kernel.features.tables.nodes._formats.layout import END_ROWS, is_value
 from vgd_kernel.features.tables.nodes._formats.numbers import looks_like_number
-from vgd_kernel.features.tables.nodes._formats.terms import Options, TableError
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 
 if TYPE_CHECKING:
     from _csv import Reader
@@ -163,11 +163,11 @@ def _split(text: str, dialect: Dialect, *, is_strict: bool) -> tuple[list[list[s
     return rows, line + 1, ""
 
 
-def first_rows(text: str, dialect: Dialect, most: int) -> tuple[list[list[str]], list[int]]:
+def first_rows(text: str, dialect: Dialect, limit: int) -> tuple[list[list[str]], list[int]]:
     """Return the first rows of a text, and the line number at which each ends."""
     reader, rows, lines = _reader(text, dialect), [], []
     try:
-        for row in itertools.islice(reader, most):
+        for row in itertools.islice(reader, limit):
             rows.append(row)
             lines.append(reader.line_num)
     except csv.Error:

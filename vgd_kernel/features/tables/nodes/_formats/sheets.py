@@ -21,9 +21,9 @@ import pandas as pd
 
 from vgd_kernel.features.tables.nodes._formats.appending import in_order_of
 from vgd_kernel.features.tables.nodes._formats.cells import text_of
+from vgd_kernel.features.tables.nodes._formats.options import listed, quoted
 from vgd_kernel.features.tables.nodes._formats.script_writing import EXCEL_ROWS, write_workbook
-from vgd_kernel.features.tables.nodes._formats.sources import MOST_BYTES
-from vgd_kernel.features.tables.nodes._formats.terms import listed, quoted
+from vgd_kernel.features.tables.nodes._formats.sources import MAX_BYTES
 
 _BOOK, _LINKS = "xl/workbook.xml", "xl/_rels/workbook.xml.rels"
 _STYLES, _TYPES = "xl/styles.xml", "[Content_Types].xml"
@@ -33,7 +33,7 @@ _FIRST_OWN_FORMAT = 164
 _DATA = re.compile(r"(?s)<sheetData\s*/>|<sheetData>(.*)</sheetData>")
 _ROW = re.compile(r'(?s)<row\b[^>]*?\br="(\d+)"[^>]*?(?:/>|>.*?</row>)')
 _OF_OLD_CELLS = re.compile(r"(?s)<(mergeCells|hyperlinks|autoFilter)\b[^>]*?(?:/>|>.*?</\1>)")
-_UNUSUAL = "its structure is not supported. Save it again in Excel, or choose another file"
+_UNSUPPORTED = "its structure is not supported. Save it again in Excel, or choose another file"
 
 
 class _Package:
@@ -41,7 +41,7 @@ class _Package:
 
     def __init__(self, source: Path | io.BytesIO) -> None:
         with zipfile.ZipFile(source) as archive:
-            if sum(each.file_size for each in archive.infolist()) > MOST_BYTES:
+            if sum(each.file_size for each in archive.infolist()) > MAX_BYTES:
                 raise ValueError("the workbook is too large to change. Choose another file")
             self.parts = {name: archive.read(name) for name in archive.namelist()}
         self._trees: dict[str, Any] = {}
@@ -49,7 +49,7 @@ class _Package:
     def find(self, part: str, tag: str) -> list[Any]:
         if part not in self._trees:
             if "<!DOCTYPE" in (text := self.parts[part].decode("utf-8-sig")):
-                raise ValueError(_UNUSUAL)
+                raise ValueError(_UNSUPPORTED)
             self._trees[part] = minidom.parseString(text)  # noqa: S318 - it has no entities
         return list(self._trees[part].getElementsByTagName(tag))
 
@@ -86,7 +86,7 @@ def write_sheet(
         _recalculate_on_load(book)
         book.save(path)
     except (LookupError, ExpatError, UnicodeDecodeError, zipfile.BadZipFile) as error:
-        raise ValueError(_UNUSUAL) from error
+        raise ValueError(_UNSUPPORTED) from error
     name = re.escape(escape(title).replace("'", "''"))
     formula = re.compile(rf"<f\b[^<]*(?<!\w){name}(?:'|&apos;)?!".encode())
     others = (xml for key, xml in book.parts.items() if key != part and "worksheets/" in key)
@@ -97,10 +97,10 @@ def write_sheet(
     return [stale] * any(map(formula.search, others))
 
 
-def _title(given: str, titles: list[str]) -> str:
-    if not given and titles[1:] and "Sheet1" not in titles:
+def _title(requested: str, titles: list[str]) -> str:
+    if not requested and titles[1:] and "Sheet1" not in titles:
         raise ValueError(f'it has the sheets {listed(titles)}. Set "Sheet or table"')
-    title = given or ("Sheet1" if titles[1:] else titles[0])
+    title = requested or ("Sheet1" if titles[1:] else titles[0])
     return next((each for each in titles if each.casefold() == title.casefold()), title)
 
 
@@ -196,7 +196,7 @@ def _fill(book: _Package, part: str, frame: pd.DataFrame, *, appends: bool) -> N
     """Replace or extend the cells of a sheet; its charts and settings stay."""
     xml, fresh = book.parts[part].decode(), _sheet_xml(book, frame)
     if not (data := _DATA.search(xml)):
-        raise ValueError(_UNUSUAL)
+        raise ValueError(_UNSUPPORTED)
     head, tail, last = xml[: data.start()], xml[data.end() :], 1
     rows = _DATA.findall(fresh)[0]
     if appends:

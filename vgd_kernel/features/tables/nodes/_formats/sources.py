@@ -17,8 +17,8 @@ from pathlib import Path, PurePosixPath
 from typing import IO, Any
 from urllib.parse import unquote, urlsplit
 
+from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError, listed
 from vgd_kernel.features.tables.nodes._formats.script_reading import in_order
-from vgd_kernel.features.tables.nodes._formats.terms import Format, Options, TableError, listed
 from vgd_kernel.model.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.folders import current
 from vgd_kernel.model.guard import Guard
@@ -33,13 +33,13 @@ SUFFIXES: dict[str, Format] = {
     ".json": "json", ".jsonl": "jsonl", ".ndjson": "jsonl",
 }  # fmt: skip
 
-MOST_BYTES = 4 * 2**30
+MAX_BYTES = 4 * 2**30
 """Size limit of a downloaded or decompressed file."""
 
-MOST_FILES = 10_000
+MAX_FILES = 10_000
 TIMEOUT_S = 60
 
-_PIECE_BYTES = 2**20
+_CHUNK_BYTES = 2**20
 _PACKED = {b"\x1f\x8b\x08": gzip.open, b"BZh91AY": bz2.open, b"\xfd7zXZ\0": lzma.open}
 _PACKED_SUFFIX = re.compile(r"(?i)\.(gz|bz2|xz|zip)$")
 _ADDRESS = re.compile(r"(?i)([a-z][a-z0-9+]+)://")
@@ -122,13 +122,13 @@ def _local(location: str, guard: Guard) -> list[Source]:
             name for name in files if not (guard.allows_path(name) and is_side_file(Path(name)))
         )
     if not names:
-        raise _nothing_at(location, path, guard)
+        raise _not_found(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result
         guard.check_path(name)
     return [Source(Path(name).name, Path(name), name) for name in names]
 
 
-def _nothing_at(location: str, path: Path, guard: Guard) -> TableError:
+def _not_found(location: str, path: Path, guard: Guard) -> TableError:
     if path.is_absolute() and path.parent.is_relative_to(folder := current.folder.path):
         location = str(path.relative_to(folder))  # as it was typed
     if path.is_dir():
@@ -155,8 +155,8 @@ def _tables(names: Iterable[str]) -> list[str]:
 def _in_order(names: Iterable[str]) -> list[str]:
     """Sort names in natural order, without hidden files and Excel's lock files."""
     shown = [name for name in names if not Path(name).name.startswith((".", "~$", "_"))]
-    if len(shown) > MOST_FILES:
-        raise TableError(f"{len(shown):,} files match; the limit is {MOST_FILES:,}.")
+    if len(shown) > MAX_FILES:
+        raise TableError(f"{len(shown):,} files match; the limit is {MAX_FILES:,}.")
     return in_order(shown)
 
 
@@ -167,15 +167,15 @@ def _download(url: str, scratch: Path, options: Options) -> Source:
     try:
         with (
             httpx.Client(event_hooks={"request": [options.guard.check_request]}) as client,
-            client.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S) as answer,
+            client.stream("GET", url, follow_redirects=True, timeout=TIMEOUT_S) as response,
         ):
-            if not answer.is_success:
+            if not response.is_success:
                 raise TableError(
-                    f"{shown} returned {answer.status_code} {answer.reason_phrase}. Check the URL "
+                    f"{shown} returned {response.status_code} {response.reason_phrase}. Check the URL "
                     "and make sure that it does not require a login."
                 )
             name = PurePosixPath(unquote(urlsplit(url).path)).name or shown
-            return _saved(name, url, answer.iter_bytes(_PIECE_BYTES), scratch, options)
+            return _saved(name, url, response.iter_bytes(_CHUNK_BYTES), scratch, options)
     except (httpx.HTTPError, httpx.InvalidURL, ValueError) as error:
         reason = str(error).replace(url, shown) or type(error).__name__
         raise TableError(f"Could not download {shown} ({reason}). Check the URL.") from None
@@ -233,7 +233,7 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
         for name in names:
             with system.open(name, "rb") as file:
                 origin = system.unstrip_protocol(name)
-                source = _saved(PurePosixPath(name).name, origin, _pieces(file), scratch, options)
+                source = _saved(PurePosixPath(name).name, origin, _chunks(file), scratch, options)
             yield source
     except (TableError, SandboxError):
         raise
@@ -245,18 +245,18 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
         ) from error
 
 
-def _pieces(file: IO[bytes] | Any) -> Iterator[bytes]:
-    return iter(partial(file.read, _PIECE_BYTES), b"")
+def _chunks(file: IO[bytes] | Any) -> Iterator[bytes]:
+    return iter(partial(file.read, _CHUNK_BYTES), b"")
 
 
 def _saved(
-    name: str, origin: str, pieces: Iterable[bytes], scratch: Path, options: Options
+    name: str, origin: str, chunks: Iterable[bytes], scratch: Path, options: Options
 ) -> Source:
     path, size = scratch / str(len(list(scratch.iterdir()))), 0
-    too_large = TableError(f"{name} is larger than {MOST_BYTES // 2**30} GiB. Split the file.")
+    too_large = TableError(f"{name} is larger than {MAX_BYTES // 2**30} GiB. Split the file.")
     with path.open("wb") as file:
-        for piece in limited(pieces, MOST_BYTES, too_large):
-            size += file.write(piece)
+        for chunk in limited(chunks, MAX_BYTES, too_large):
+            size += file.write(chunk)
             options.progress(f"{name}: {size / 1e6:,.0f} MB")
     return Source(name, path, origin)
 
@@ -267,19 +267,19 @@ def _unpacked(source: Source, scratch: Path, options: Options) -> Iterator[Sourc
     try:
         if opener is not None:
             with opener(source.path) as file:
-                source = _saved(source.name, source.origin, _pieces(file), scratch, options)
+                source = _saved(source.name, source.origin, _chunks(file), scratch, options)
         elif start.startswith(b"PK\x03\x04"):
             with zipfile.ZipFile(source.path) as archive:
-                if sum(each.file_size for each in archive.infolist()) > MOST_BYTES:
+                if sum(each.file_size for each in archive.infolist()) > MAX_BYTES:
                     raise TableError(
-                        f"{source.name} is larger than {MOST_BYTES // 2**30} GiB when decompressed."
+                        f"{source.name} is larger than {MAX_BYTES // 2**30} GiB when decompressed."
                     )
                 inside = archive.namelist()
                 names = [] if {"[Content_Types].xml", "mimetype"} & set(inside) else _tables(inside)
                 for name in names:
                     with archive.open(name) as member:
                         origin = source.origin if len(inside) == 1 else ""
-                        yield _saved(name, origin, _pieces(member), scratch, options)
+                        yield _saved(name, origin, _chunks(member), scratch, options)
                 if names:
                     return
     except (

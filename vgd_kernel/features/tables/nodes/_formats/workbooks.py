@@ -13,7 +13,7 @@ import pyarrow as pa
 from vgd_kernel.features.tables.nodes._formats.cells import Cells
 from vgd_kernel.features.tables.nodes._formats.grid import cells_of
 from vgd_kernel.features.tables.nodes._formats.layout import find_header
-from vgd_kernel.features.tables.nodes._formats.terms import (
+from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
     TableError,
@@ -22,10 +22,10 @@ from vgd_kernel.features.tables.nodes._formats.terms import (
 )
 from vgd_kernel.model.libraries import import_failure
 
-MOST_CELLS = 50_000_000
+MAX_CELLS = 50_000_000
 """Limit on a sheet's cells, because each becomes a Python object."""
 
-_PASSED_OVER = {
+_DROPPED_CONTENT = {
     "error": re.compile(rb' t="e"'),
     "zeros": re.compile(rb'formatCode="00+"'),
     "formula": re.compile(
@@ -53,8 +53,8 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
             shown = [s.name for s in book.sheets_metadata if s.visible == SheetVisibleEnum.Visible]
             names = [choose(options.sheet, reading.sheets, "sheet")] if options.sheet else shown
             sheet = _first_table(book, names or reading.sheets)
-            if (sheet.total_height + 1) * (sheet.total_width + 1) > MOST_CELLS:
-                raise TableError(f"the sheet has more than {MOST_CELLS:,} cells. Save it as CSV.")
+            if (sheet.total_height + 1) * (sheet.total_width + 1) > MAX_CELLS:
+                raise TableError(f"the sheet has more than {MAX_CELLS:,} cells. Save it as CSV.")
             rows, merges = sheet.to_python(skip_empty_area=False), sheet.merged_cell_ranges or []
     except TableError:
         raise
@@ -81,7 +81,7 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
     cells = cells_of(rows, header, options, reading)
     for column in cells.columns:
         if column.values is not None and column.values.type == pa.float64():
-            column.values = _whole_if_possible(column.values)
+            column.values = _integers_if_possible(column.values)
     cells.decimal = "."
     return cells
 
@@ -96,7 +96,7 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
         for part in archive.namelist():
             if re.fullmatch(r"xl/(styles|worksheets/[^/]*)\.xml", part):
                 xml = archive.read(part)
-                marks |= {mark for mark, pattern in _PASSED_OVER.items() if pattern.search(xml)}
+                marks |= {mark for mark, pattern in _DROPPED_CONTENT.items() if pattern.search(xml)}
     if "formula" in marks:
         reading.warnings.append(
             "The workbook contains formulas that were never calculated, so their cells are empty. "
@@ -136,7 +136,7 @@ def _first_table(book: Any, names: list[str]) -> Any:
     return max(sheets, key=lambda sheet: sheet.height)
 
 
-def _whole_if_possible(values: Any) -> Any:
+def _integers_if_possible(values: Any) -> Any:
     """Return numbers without fractions as integers; a workbook has only floats."""
     try:
         return values.cast(pa.int64())

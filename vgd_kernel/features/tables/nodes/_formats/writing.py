@@ -25,6 +25,7 @@ from vgd_kernel.features.tables.nodes._columns import stray_word_columns
 from vgd_kernel.features.tables.nodes._definitions import definitions
 from vgd_kernel.features.tables.nodes._formats import script_writing
 from vgd_kernel.features.tables.nodes._formats.appending import append
+from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError, quoted
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
     for_csv,
     json_text,
@@ -41,14 +42,13 @@ from vgd_kernel.features.tables.nodes._formats.sources import (
     suffix_of,
     without_secrets,
 )
-from vgd_kernel.features.tables.nodes._formats.terms import Format, Options, TableError, quoted
 from vgd_kernel.features.tables.nodes._helpers.strays import numbers_beside_words
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
 from vgd_kernel.system.files import locked_folder
 from vgd_kernel.system.sqlite import opened
 
-_OF_OTHER_PROGRAMS = (".xls", ".xlsb", ".xlsm", ".ods")
-_UPDATING = threading.Lock()
+_READ_ONLY_SUFFIXES = (".xls", ".xlsb", ".xlsm", ".ods")
+_UPDATE_LOCK = threading.Lock()
 """Held while a file is read, changed and replaced, so that no node undoes another's work."""
 
 
@@ -71,7 +71,7 @@ class Style:
         """
         suffix = suffix_of(name)
         format = self.format or SUFFIXES.get(suffix, "")
-        if not format or (format == "excel" and suffix in _OF_OTHER_PROGRAMS):
+        if not format or (format == "excel" and suffix in _READ_ONLY_SUFFIXES):
             raise TableError(
                 f"{without_secrets(name)} has an unsupported file extension. Use .csv, .tsv, "
                 ".xlsx, .parquet, .feather, .json, .jsonl or .sqlite."
@@ -104,17 +104,19 @@ def write(
     Raises:
         TableError: It cannot be written; the file is unchanged.
     """
-    frame, given, style, shown = plain(frame), style, style.of(name), without_secrets(name)
+    frame, configured, style, shown = plain(frame), style, style.of(name), without_secrets(name)
     is_update = style.appends or style.format in ("excel", "sqlite")
-    store = partial(_store, frame, style, given)
+    store = partial(_store, frame, style, configured)
     if not frame.columns.is_unique:
-        twin = frame.columns[frame.columns.duplicated()][0]
-        raise TableError(f"The table has two columns named {quoted(twin)}. Rename one of them.")
+        duplicate = frame.columns[frame.columns.duplicated()][0]
+        raise TableError(
+            f"The table has two columns named {quoted(duplicate)}. Rename one of them."
+        )
     _refuse_mixed(frame, style, shown)
     try:
         with ExitStack() as locks:
             if is_update:
-                locks.enter_context(_UPDATING)
+                locks.enter_context(_UPDATE_LOCK)
             if "://" in name:
                 return _upload(store, name, options, is_update=is_update)
             target = Path(name).expanduser()
@@ -128,7 +130,7 @@ def write(
                 return store(target, path)
     except UnicodeEncodeError as error:
         raise TableError(
-            f"Could not write {shown}: {given.encoding or 'its encoding'} cannot encode "
+            f"Could not write {shown}: {configured.encoding or 'its encoding'} cannot encode "
             f"{quoted(error.object[error.start])}. Use an encoding such as utf-8.",
             field="encoding",
         ) from None
@@ -151,7 +153,7 @@ def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
         return
     for label, column in frame.items():
         if column.dtype == object and not _has_one_type(column):
-            odd = bisect_left(range(len(column)), True, key=_is_spoilt(column))
+            odd = bisect_left(range(len(column)), True, key=_is_mixed_up_to(column))
             seen = f"{quoted(column.iloc[odd])} in row {odd + 1}"
             if len(before := column.iloc[:odd].dropna()):
                 seen += f", below {quoted(before.iloc[0])}"
@@ -162,7 +164,7 @@ def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
             )
 
 
-def _is_spoilt(column: pd.Series[Any]) -> Callable[[int], bool]:
+def _is_mixed_up_to(column: pd.Series[Any]) -> Callable[[int], bool]:
     """Return a predicate for whether the cells up to an index have mixed types."""
     return lambda at: not _has_one_type(column.iloc[: at + 1])
 
@@ -203,7 +205,9 @@ def _remote_errors() -> Iterator[None]:
         raise OSError(f"{error}. Check the URL, the endpoint and the credentials") from error
 
 
-def _store(frame: pd.DataFrame, style: Style, given: Style, old: Path, path: Path) -> list[str]:
+def _store(
+    frame: pd.DataFrame, style: Style, configured: Style, old: Path, path: Path
+) -> list[str]:
     """Write the replacement for `old` to `path`; `configured` is the style without defaults."""
     exists = old.exists() and old.stat().st_size > 0
     if style.format == "sqlite":
@@ -217,20 +221,22 @@ def _store(frame: pd.DataFrame, style: Style, given: Style, old: Path, path: Pat
             "cells, and the words as text."
             for name in mixed
         ]
-        if given.sheet[31:]:
+        if configured.sheet[31:]:
             warnings.append(
-                f"Excel allows 31 characters, so the sheet is named {quoted(given.sheet[:31])}. "
+                f"Excel allows 31 characters, so the sheet is named {quoted(configured.sheet[:31])}. "
                 "Names that begin alike write to this same sheet. Choose a shorter name."
             )
         if exists and zipfile.is_zipfile(old):
-            return warnings + write_sheet(frame, old, path, given.sheet[:31], appends=style.appends)
+            return warnings + write_sheet(
+                frame, old, path, configured.sheet[:31], appends=style.appends
+            )
         write_workbook(frame, path, style.sheet)
-        if exists and (given.sheet or style.appends):
+        if exists and (configured.sheet or style.appends):
             raise ValueError("it is not an xlsx workbook, or has a password. Choose another file")
         return warnings
     elif exists and style.appends:
         decimal = style.decimal.strip(".")  # the point is the default, so the file may differ
-        known = Options(style.format, given.encoding, given.separator, decimal=decimal)
+        known = Options(style.format, configured.encoding, configured.separator, decimal=decimal)
         return append(frame, old, path, known)
     elif style.format == "csv":
         for_csv(frame, style.decimal).to_csv(path, **style.arguments())

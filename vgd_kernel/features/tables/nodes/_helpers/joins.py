@@ -136,15 +136,17 @@ def join_rows(left: Any, right: Any, on: list[str], how: str, ignore: Any = ()) 
         if how == "inner":
             left, at = left[at >= 0], at[at >= 0]
         return add_matches(left, right.drop(columns=on), pd.Series(np.where(at < 0, np.nan, at)))
-    ours, theirs = key_tables(left, right, on, ignore)
+    left_keys, right_keys = key_tables(left, right, on, ignore)
     if how in ("semi", "anti"):
-        return left[has_match(ours, theirs) == (how == "semi")]
-    theirs["right"] = theirs.index
-    pairs = ours.assign(left=ours.index).merge(theirs.dropna(), on=list(ours.columns), how=how)
+        return left[has_match(left_keys, right_keys) == (how == "semi")]
+    right_keys["right"] = right_keys.index
+    pairs = left_keys.assign(left=left_keys.index).merge(
+        right_keys.dropna(), on=list(left_keys.columns), how=how
+    )
     if how == "inner" and not pairs["left"].is_monotonic_increasing:  # pandas 2 may reorder rows
         pairs = pairs.sort_values(["left", "right"])
     if how in ("right", "outer"):
-        keyless = theirs.loc[theirs.isna().any(axis=1), ["right"]]
+        keyless = right_keys.loc[right_keys.isna().any(axis=1), ["right"]]
         pairs = pd.concat([pairs[["left", "right"]], keyless], ignore_index=True)
     result = take_rows(left, pairs["left"])
     for name in on if pairs["left"].hasnans else ():
@@ -185,8 +187,8 @@ def join_nearest(left: Any, right: Any, on: list[str], ignore: Any = (), **optio
         if dtype.kind in "iuf":
             is_float = dtype.kind == "f" or isinstance(options.get("tolerance"), float)
             dtype = "float64" if is_float else "int64"
-        ours, theirs = (side.astype({"point": dtype}) for side in sides)
-        pairs = pd.merge_asof(ours, theirs, on="point", by="group", **options)
+        first, second = (side.astype({"point": dtype}) for side in sides)
+        pairs = pd.merge_asof(first, second, on="point", by="group", **options)
         positions = pairs.set_index("row_x")["row_y"].reindex(positions.index)
     return add_matches(left, right.drop(columns=on), positions)
 

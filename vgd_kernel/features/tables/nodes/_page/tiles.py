@@ -12,15 +12,14 @@ from typing import Any, Literal
 import pandas as pd
 from markdown_it import MarkdownIt
 
-from vgd_kernel.features.tables.nodes._formats.names import is_code_name
 from vgd_kernel.features.tables.nodes._formats.script_writing import duration_text, plain
 from vgd_kernel.features.tables.nodes._frames import to_frame
-from vgd_kernel.features.tables.nodes._table import kind_of
+from vgd_kernel.features.tables.nodes._table import is_code_name, kind_of
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.serialise import to_jsonable
 
-MOST_COLUMNS = 30
-MOST_NUMBERS = 6
+MAX_COLUMNS = 30
+MAX_NUMBERS = 6
 """A one-row table with up to this many numbers is shown as large number tiles."""
 
 _NARROW_COLUMNS = 5
@@ -83,9 +82,9 @@ def tiles_of(value: Any, title: str, *, rows: int, decimal: str) -> list[Tile]:
             f"The payload is a {type(value).__name__}; expected a chart, a table, a string or a "
             "number. Connect a plot or table node to the report."
         ) from None
-    columns = [frame.iloc[:rows, at] for at in range(min(frame.shape[1], MOST_COLUMNS))]
+    columns = [frame.iloc[:rows, at] for at in range(min(frame.shape[1], MAX_COLUMNS))]
     are_numbers = all(kind_of(column) == "number" for column in columns)
-    if len(frame) == 1 and are_numbers and 0 < len(columns) <= MOST_NUMBERS:
+    if len(frame) == 1 and are_numbers and 0 < len(columns) <= MAX_NUMBERS:
         only = title if len(columns) == 1 else ""
         return [_number(only or str(column.name), column, decimal) for column in columns]
     html = heading + _table(columns, decimal) + _extent(frame.shape, rows, decimal)
@@ -147,7 +146,7 @@ def _table(columns: list[pd.Series[Any]], decimal: str) -> str:
 def _extent(shape: tuple[int, int], rows: int, decimal: str) -> str:
     parts = [
         f"{_marked(f'{shown:,}', decimal)} of {_marked(f'{total:,}', decimal)} {noun}"
-        for shown, total, noun in ((rows, shape[0], "rows"), (MOST_COLUMNS, shape[1], "columns"))
+        for shown, total, noun in ((rows, shape[0], "rows"), (MAX_COLUMNS, shape[1], "columns"))
         if total > shown
     ]
     text = f"Showing the first {' and '.join(parts)}." if parts else "" if shape[0] else "No rows."

@@ -18,7 +18,7 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import kind_of
 from vgd_kernel.features.tables.plan.lowering.dtypes import column_type, to_pandas, unsupported
 from vgd_kernel.features.tables.plan.lowering.floats import float_math
@@ -65,7 +65,7 @@ class Translator:
 
     def value(self, node: ast.expr) -> Any:
         """Return what pandas makes of code on the probe."""
-        return work_out(ast.unparse(node), {TABLE: self._probe})
+        return evaluate(ast.unparse(node), {TABLE: self._probe})
 
     def query(self, operation: Transform, source: Query) -> Query:
         """Return the query for an operation that uses the translated expressions."""
@@ -330,7 +330,7 @@ def _run_batch(
         return pl.Series(dtype=kind)
     try:
         result = pl.Series(
-            pl.from_pandas(work_out(code, {TABLE: to_pandas(batch.struct.unnest(), dtypes)}))
+            pl.from_pandas(evaluate(code, {TABLE: to_pandas(batch.struct.unnest(), dtypes)}))
         )
     except (ValueError, ArithmeticError) as error:
         raise NotLowered(f"It fails on some rows ({error}).") from None

@@ -11,7 +11,7 @@ import pandas as pd
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._helpers.ordering import sorts_as_words
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes._text_order import groups_in_order
 from vgd_kernel.features.tables.plan.lowering.dtypes import is_arrow_text, is_text
@@ -56,7 +56,7 @@ def in_group_order(
             columns[name] = _take(groups.pop(name), order)
     result = pd.DataFrame(columns, copy=False)
     if not all(sorts_as_words(encoded[name][1]) for name in texts):
-        result = work_out(groups_in_order(Table(TABLE, result), keys), {TABLE: result})
+        result = evaluate(groups_in_order(Table(TABLE, result), keys), {TABLE: result})
     return result
 
 

@@ -9,7 +9,7 @@ from typing import Any
 import pandas as pd
 import polars as pl
 
-from vgd_kernel.features.tables.nodes._interpreter import work_out
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
@@ -41,7 +41,7 @@ def lower_code(step: TableStep, source: Query) -> Query:
         query = _finding_gaps(step, source, "".join(lines))
     for line in lines:
         query = translate(line, query, probe)
-        result = work_out(line, {TABLE: probe})
+        result = evaluate(line, {TABLE: probe})
         probe = parsable(step, make_probe(result, result.columns, origins=[probe]))
     return query
 
