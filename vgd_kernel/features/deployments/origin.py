@@ -1,4 +1,4 @@
-"""Where a deployed flow came from: its source file and the folder of its relative paths.
+"""A deployed flow's origin: its source file and the base folder of its relative paths.
 
 Paths are POSIX strings. Those below the server's root folder are relative to it, so they stay
 valid when the whole project is moved or restored elsewhere. Others are absolute.
@@ -74,7 +74,7 @@ class Origin:
         return replace(self, source=source, folder=folder, former=former, renamed_from=renamed_from)
 
     def runs_like(self, other: Origin) -> bool:
-        """Tell whether relative paths mean the same with both origins."""
+        """Return whether relative paths resolve the same way under both origins."""
         return (self.folder, self.former) == (other.folder, other.former)
 
     def to_json(self) -> dict[str, Any]:

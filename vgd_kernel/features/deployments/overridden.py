@@ -9,7 +9,7 @@ from vgd_kernel.model.flow import Entry
 
 
 def overridden_variables(flow: Iterable[Entry], environment: Mapping[str, str]) -> Iterator[str]:
-    """Yield a warning for each. It names no value, since these may be secret."""
+    """Yield a warning for each variable that the flow overrides, without its (secret) value."""
     for entry in flow:
         for pair in environment_pairs(entry) if isinstance(entry.get("env"), list) else ():
             if not isinstance(pair, Mapping) or (name := str(pair.get("name"))) not in environment:

@@ -1,4 +1,4 @@
-"""Gives another server the secrets that were moved out of a flow when it was saved here."""
+"""Sends a server the secrets that were extracted from a flow when it was saved locally."""
 
 from __future__ import annotations
 

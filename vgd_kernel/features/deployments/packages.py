@@ -1,8 +1,8 @@
-"""The npm packages of community nodes: which a worker has, and bringing it those that it lacks.
+"""Tracks and installs the npm packages that community nodes need on workers.
 
-By default a part of a flow waits for a worker that has its packages, and the reason names what is
-missing. With ``bring_packages`` in its placement the worker installs them from npm first, in the
-server's versions, without install scripts and within its own ``palette_allow``.
+By default a partition waits for a worker that has its packages, and the reason names the missing
+ones. With ``bring_packages`` in its placement, the worker first installs them from npm, in the
+server's versions, without install scripts, and subject to its own ``palette_allow``.
 """
 
 from __future__ import annotations
@@ -20,32 +20,32 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.link import Link
 
 NODEJS = "Node.js"
-"""Stands among the modules of a worker that can run community nodes."""
+"""A pseudo-module that workers list if they can run community nodes."""
 
 POLL_S = 2.0
-"""An installation may take minutes and a request must not: the worker answers after so long."""
+"""The worker responds after this long, because an installation may take minutes."""
 
 
 def needed_packages(entries: Iterable[Entry], registry: Registry | None = None) -> dict[str, str]:
-    """Return the version of each package that some entries are of, as it is installed here."""
+    """Return the locally installed version of each package that the entries use."""
     classes = map((registry or installed()).get, {entry["type"] for entry in entries})
     origins = (cls.origin for cls in classes if cls is not None and issubclass(cls, Guest))
     return {origin.name: origin.version for origin in origins}
 
 
 def as_modules(packages: Iterable[str]) -> frozenset[str]:
-    """Return what stands for packages where the planner compares modules."""
+    """Return the pseudo-modules that represent npm packages in the planner."""
     return frozenset(f"npm package {name}" for name in packages)
 
 
 def modules_of(link: Link, packages: Iterable[str]) -> frozenset[str]:
-    """Return all that the planner knows a worker with some packages to have."""
+    """Return the modules, including pseudo-modules, of a worker with these packages."""
     modules = link.modules if link.card.uplink else link.modules | {DASK}
     return modules | as_modules(packages) | ({IN_FOLDER} if link.card.embedded else set())
 
 
 class Stock:
-    """A worker's side: what it has, and what is being installed."""
+    """The npm packages on a worker, and the installations in progress."""
 
     def __init__(self, guests: Callable[[], GuestTypes] = lambda: installed().guests) -> None:
         self._guests = guests
@@ -56,11 +56,11 @@ class Stock:
         return self._guests().versions()
 
     def modules(self) -> list[str]:
-        """Return Node.js, if it is here, as a module."""
+        """Return the Node.js pseudo-module if Node.js is available."""
         return [NODEJS] if self._guests().can_run() else []
 
     async def bring(self, packages: Mapping[str, str]) -> dict[str, Any]:
-        """Go on installing what is missing; return whether all is there, and what is being done.
+        """Start or continue installing missing packages; return ``done`` and ``progress``.
 
         Raises:
             VgdError: A package cannot be installed, or is not allowed here.
@@ -82,10 +82,10 @@ class Stock:
 async def bring_packages(
     link: Link, flow: list[Entry], note: Callable[[str], None], registry: Registry | None = None
 ) -> None:
-    """Have a worker install the packages of a flow; ``note`` hears what takes long.
+    """Have a worker install a flow's packages; ``note`` gets the progress.
 
     Raises:
-        VgdError: The worker cannot, may not, or is lost.
+        VgdError: The installation failed or is not allowed, or the worker is lost.
     """
     packages, last = await asyncio.to_thread(needed_packages, flow, registry), ""
     if link.card.embedded:  # it reads the flow's folder

@@ -1,19 +1,19 @@
-"""The planner: which copy runs on which worker. Pure, and the same answer for the same question.
+"""The planner, which assigns replicas to workers. Pure and deterministic.
 
-Rules, the first that counts first:
+The rules, in order of precedence:
 
-1. A worker has all labels that a copy asks for, and what it asks of resources is free there. Copies
-   that are to be near each other go to one worker together; copies that are to be apart do not.
-2. A copy that runs where it may stay is not moved: not to make room, not to even out. It is moved
-   when its worker is gone, is being drained or does not fit any more.
-3. A copy that asks for neither labels nor resources runs on the server's own workers, if it has
-   any. It uses another worker only if it ran there last, or if they lack its modules or have what
-   it must be apart from. A reserved worker takes only copies that ask for labels.
-4. Among the workers that fit, those without a copy of the same partition come first, then those
-   with the fewest copies, then by name.
+1. The worker has all labels that a replica requires, and enough free resources. Replicas that must
+   be near each other go to the same worker; those that must be apart do not.
+2. A replica that may stay on its worker is not moved, neither to make room nor to balance load. It
+   moves when its worker is gone, is being drained, or no longer fits.
+3. A replica that requires neither labels nor resources runs on the server's own workers, if there
+   are any. It uses another worker only if it ran there last, or if they lack its modules or run a
+   partition that it must be apart from. A reserved worker takes only replicas that require labels.
+4. Among the workers that fit, those without a replica of the same partition come first, then those
+   with the fewest replicas, then by name.
 
-Copies that ask for more are placed before those that ask for less, as they have less choice. What
-finds no place is told in words (`Plan.waiting`).
+Replicas with more requirements are placed first, because they have fewer options. `Plan.waiting`
+explains each replica that could not be placed.
 """
 
 from __future__ import annotations
@@ -30,22 +30,23 @@ Labels = Mapping[str, str]
 Resources = Mapping[str, float]
 
 IN_FOLDER = " (from the flow's folder)"
-"""Ends the name of such a module. Workers that see the server's folders list it by itself."""
+"""The suffix of a module in the flow's folder. Workers that see the server's folders list it alone.
+"""
 
 WORKER_LABEL = "kubernetes-flow"
 """Marks a worker as a Kubernetes pod; its value is the flow that the pod belongs to."""
 
 REPLICA_LABEL = "vgd-replica"
-"""Of a main part that asks for labels, a worker with this label takes only that replica number."""
+"""A worker with this label takes only that replica number of a main part that requires labels."""
 
 DASK = "a Dask cluster"
 """Listed among the modules of a worker whose nodes can run Dask tasks."""
 
 NAMED_WORKERS = 8
-"""Workers that a reason names; a person reads it."""
+"""The most workers that a reason names, to keep it readable."""
 
 WORKERS_START = "the platform's workers are starting"
-"""Why a copy waits while the server starts workers itself: nobody need do anything."""
+"""The reason for waiting while the server starts its workers; no action is needed."""
 
 ISOLATED = (
     "it may have crashed a worker, so it is waiting for a dedicated one. If none joins, it starts "
@@ -53,24 +54,24 @@ ISOLATED = (
 )
 
 TOLERANCE = 1e-9
-"""Amounts of resources are added up: three times 0.1 fits into 0.3."""
+"""Allows for floating-point error in sums of resources: three times 0.1 fits into 0.3."""
 
 
 @dataclass(frozen=True, slots=True)
 class Seat:
-    """A worker that copies can be placed on.
+    """A worker that replicas can be placed on.
 
     Attributes:
-        id: Its identity, the address of its flow host.
-        name: Its readable name.
-        labels: What it is and where it stands.
-        resources: What is free there for the copies that are asked about, by name.
-        load: Other copies that run there.
-        modules: Python modules that are installed there.
-        leaving: It is drained: nothing new is placed there, and what runs there moves.
-        is_own: The server started it for itself.
-        is_reserved: It takes only copies that ask for labels.
-        machine: The same after a restart of the worker; see `Ask.last_machine`.
+        id: The address of its flow host.
+        name: Its display name.
+        labels: Its labels.
+        resources: The amounts that are free for the requested replicas, by name.
+        load: The number of other replicas on it.
+        modules: The installed Python modules.
+        leaving: It is being drained: it gets nothing new, and its replicas move.
+        is_own: It is one of the server's embedded workers.
+        is_reserved: It takes only replicas that require labels.
+        machine: An ID that survives restarts of the worker; see `Ask.last_machine`.
     """
 
     id: str
@@ -87,18 +88,18 @@ class Seat:
 
 @dataclass(frozen=True, slots=True)
 class Ask:
-    """A copy that wants a place.
+    """The placement requirements of one replica.
 
     Attributes:
-        id: Its identity.
-        partition: What it is a copy of; copies of one are spread where that is possible.
-        labels: Labels that its worker must have.
-        resources: What it takes there.
-        near: Id of the copy whose worker it shares; empty, or of none that is asked for: free.
-        apart: Name of the partition whose workers it must not share; may be empty.
-        modules: Python modules that its nodes need.
-        avoid: Ids of workers that it is not to start on.
-        last_machine: Where it ran last; its files are there.
+        id: The replica's ID.
+        partition: Its partition, whose replicas are spread across workers where possible.
+        labels: The labels that its worker must have.
+        resources: The resources that it reserves.
+        near: The ID of the replica whose worker it shares; ignored if that is not requested.
+        apart: The name of the partition whose workers it must not share; may be empty.
+        modules: The Python modules that its nodes need.
+        avoid: The IDs of workers that it must not start on.
+        last_machine: The machine where it last ran, which has its files.
     """
 
     id: str
@@ -114,11 +115,11 @@ class Ask:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The answer.
+    """The planner's result.
 
     Attributes:
-        places: Id of each copy that has a place to the id of its worker.
-        waiting: Id of each other copy to the reason why it has none.
+        places: The worker ID for each placed replica, by replica ID.
+        waiting: Why each remaining replica has no worker, by replica ID.
     """
 
     places: Mapping[str, str]
@@ -132,13 +133,13 @@ def plan(
     *,
     more_come: bool = False,
 ) -> Plan:
-    """Place copies on workers.
+    """Place replicas on workers.
 
     Args:
-        asks: Copies that are wanted, those that run included. Others count by what they take.
+        asks: The replicas to place, including running ones. Others count only as used capacity.
         seats: All workers.
-        present: Id of each copy that runs to the id of its worker.
-        more_come: The server has workers of its own, even if none is among the seats now.
+        present: The worker ID of each running replica, by replica ID.
+        more_come: The server has embedded workers, even if none is among ``seats`` now.
     """
     bundles = sorted(_bundles(asks), key=lambda bundle: bundle.order)
     room = _Room(seats, bundles, more_come=more_come)
@@ -164,20 +165,20 @@ def plan(
 
 
 class _Bundle:
-    """Copies that share a worker because they are to be near each other; mostly one.
+    """Replicas that must share a worker because of ``near``; usually just one.
 
     Attributes:
-        ids: Of the copies.
-        partitions: What they are copies of.
-        apart: Partitions that none of them may share a worker with.
-        labels: What they ask for together.
-        modules: Python modules that they need.
-        resources: What they take together.
-        avoid: Workers that they are not to start on.
-        last_machines: Where they ran last.
-        conflict: Why no worker can ever fit; empty when one could.
-        key: Equal for bundles that ask for the same.
-        order: Who asks for more comes first.
+        ids: The replicas' IDs.
+        partitions: Their partitions.
+        apart: The partitions that none of them may share a worker with.
+        labels: Their combined required labels.
+        modules: The Python modules that they need.
+        resources: Their combined resources.
+        avoid: The workers that they must not start on.
+        last_machines: The machines where they last ran.
+        conflict: Why no worker can ever fit; empty if one could.
+        key: Equal for bundles with the same requirements.
+        order: The sort key, which puts bundles with more requirements first.
     """
 
     def __init__(self, asks: Sequence[Ask]) -> None:
@@ -214,7 +215,7 @@ class _Bundle:
 
 
 def _bundles(asks: Iterable[Ask]) -> Iterator[_Bundle]:
-    """Yield the copies, joined where one is to be near another."""
+    """Group the requests into bundles by their ``near`` constraints."""
     known = {ask.id: ask for ask in asks}
     joined: dict[str, list[str]] = {}
     for ask in known.values():
@@ -230,7 +231,7 @@ def _bundles(asks: Iterable[Ask]) -> Iterator[_Bundle]:
 
 
 class _Room:
-    """What is free on the workers."""
+    """The workers' remaining capacity while a plan is built."""
 
     def __init__(
         self, seats: Iterable[Seat], bundles: Iterable[_Bundle], *, more_come: bool
@@ -300,11 +301,11 @@ class _Room:
             self._hosts[partition].add(id)
 
     def choose(self, bundle: _Bundle) -> str:
-        """Return the best worker for a bundle, empty when none fits.
+        """Return the best worker for a bundle; empty if none fits.
 
-        Bundles that ask for the same share a heap of workers by load. Loads only grow while a plan
-        is made, and free resources only shrink: a number that is out of date is put back, and who
-        has not enough is left out for good.
+        Bundles with the same requirements share a heap of workers ordered by load. During planning,
+        loads only grow and free resources only shrink, so a stale entry is pushed back, and a
+        worker without enough resources is dropped permanently.
         """
         is_central = self._is_central(bundle)
         heap = self._heaps.get((bundle.key, is_central))
@@ -335,7 +336,7 @@ class _Room:
         return found or second
 
     def why_not(self, bundle: _Bundle) -> str:
-        """Return in words why a bundle has no place."""
+        """Explain why a bundle could not be placed."""
         if bundle.conflict:
             return (
                 f"parts that must share a worker require {bundle.conflict}, which is impossible. "
@@ -426,7 +427,7 @@ class _Room:
 
 
 def _suits(bundle: _Bundle, seat: Seat) -> bool:
-    """Tell whether a worker is what a bundle asks for, however much runs there."""
+    """Return whether a worker meets a bundle's requirements, ignoring its load."""
     return _accepts(bundle, seat) and (bundle.modules <= seat.modules or not _lacking(bundle, seat))
 
 
@@ -464,7 +465,7 @@ def _names(seats: Iterable[Seat]) -> str:
 
 
 def _options(option: str, values: Mapping[str, str] | Mapping[str, float]) -> str:
-    """Return how a worker is started that has these."""
+    """Return the ``vgd worker`` options that provide these labels or resources."""
     return "".join(
         f" --{option} {key}={value if isinstance(value, str) else format(value, 'g')}"
         for key, value in sorted(values.items())

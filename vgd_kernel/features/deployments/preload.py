@@ -1,23 +1,23 @@
-r"""Lets the workers of any Dask cluster host flows, as `vgd worker` does.
+r"""A Dask preload script that lets the workers of any Dask cluster host flows.
 
     dask worker tcp://127.0.0.1:8786 --no-nanny --memory-limit 0 \
         --preload vgd_kernel.services.cluster.preload --label site=plant-1
 
 A server whose ``VGD_SCHEDULER`` names the same scheduler finds them. Labels, resources (Dask's own
-``--resources``) and everything that flows can do are the same. But Dask owns the process, and so
-this is lost against `vgd worker`:
+``--resources``) and flows work as with `vgd worker`. But Dask owns the process, which has these
+drawbacks:
 
-- When the scheduler ends, Dask ends the worker and all its flows with it. They start again from
-  their last state when a worker comes to the next scheduler; until then they stand still.
-- With a nanny, flows end whenever it restarts the process: above 95 % of ``--memory-limit``, by
-  ``Client.restart()``, at the end of ``--lifetime``.
-- ``Client.retire_workers`` and adaptive clusters end workers without draining them of flows.
+- When the scheduler exits, Dask stops the worker and all its flows. They restart from their last
+  state once a worker joins the next scheduler.
+- With a nanny, flows stop whenever it restarts the process: above 95 % of ``--memory-limit``, on
+  ``Client.restart()``, and at the end of ``--lifetime``.
+- ``Client.retire_workers`` and adaptive clusters stop workers without draining their flows.
 
-On other machines the worker needs an identity, as always (`vgd ca`, ``VGD_IDENTITY``), and Dask's
-connections the same authority. Where there is none it stays a plain Dask worker; its log says why.
+On other machines the worker needs an identity (`vgd ca`, ``VGD_IDENTITY``), and Dask's connections
+need the same authority. Without one it stays a plain Dask worker, and its log says why.
 
-This module is a surface: it joins the parts as a command does, and lies here because its address is
-what people write.
+This module is an entry point that assembles the parts as a command does. Users type its module
+path, so it must stay here.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ from vgd_kernel.system.tasks import TaskSet
 logger = logging.getLogger(__name__)
 
 _open: dict[str, AsyncExitStack] = {}
-"""What each Dask worker of this process has to close, by the worker's id."""
+"""The resources to close for each Dask worker in this process, by worker ID."""
 
 
 @click.command()

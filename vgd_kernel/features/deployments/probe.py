@@ -1,8 +1,8 @@
-"""Times messages on their way through a run while a rollout asks for it. Runs on the worker.
+"""Measures message latency through a run on a worker, while a rollout requests it.
 
-Taps note when a message enters the run and when it arrives at an end or leaves for another worker,
-so the time includes queues, *delay* nodes and asynchronous waits, and needs no common clock. The
-taps remove themselves when the server stops asking; without them a message pays nothing.
+Taps record when a message enters the run and when it reaches an end or leaves for another worker,
+so the time includes queues, *delay* nodes and asynchronous waits, and needs no shared clock. The
+taps remove themselves when the server stops polling; without them there is no overhead.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ if TYPE_CHECKING:
     from vgd_kernel.model.message import Message
 
 LEASE_S = 20.0
-"""The taps stay this long after the last question."""
+"""How long the taps stay after the last poll."""
 
 SAMPLE_EVERY_S = 0.1
 """One arrival at an end is timed in this interval, so a burst after a stall counts once."""
 
 MOST_STAMPS = 50_000
-"""Entry times in each of two generations."""
+"""The number of entry times in each of two generations."""
 
 CROSSING = ":crossing"
-"""In place of the id of an end: all wires to other workers."""
+"""The pseudo end that represents all wires to other workers."""
 
 
 def bucket_of(seconds: float) -> int:
@@ -42,12 +42,12 @@ def bucket_of(seconds: float) -> int:
 
 
 def seconds_of(bucket: float) -> float:
-    """Return where a bucket begins."""
+    """Return a bucket's lower bound in seconds."""
     return (bucket / 40) ** 2
 
 
 class Probe:
-    """The taps of one run."""
+    """The latency taps of one run."""
 
     def __init__(self, run: Run) -> None:
         self.run = run

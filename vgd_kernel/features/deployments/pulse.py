@@ -1,9 +1,9 @@
-"""The heartbeat of a worker, which tells a busy process from a dead, frozen or unreachable one.
+"""The worker's heartbeat, which distinguishes a busy process from a dead or unreachable one.
 
-A Python thread sends a byte every quarter second, also while the event loop is blocked. A call that
+A Python thread sends a byte every quarter second, even while the event loop is blocked. A call that
 holds the GIL silences that thread. The server then connects to the worker's ZeroMQ port, where
-libzmq's own thread greets every connection without the GIL. Only a process that runs can send
-either; for a frozen one, the system accepts the connection and nothing follows.
+libzmq's own thread greets every connection without the GIL. Only a running process can send either;
+for a frozen one, the system accepts the connection and nothing follows.
 """
 
 from __future__ import annotations
@@ -32,17 +32,18 @@ _NEVER_S = 1e9
 """A handshake needs the worker's GIL, so only the silence limits it."""
 
 CONNECT_LIMIT_S = 2.0
-"""Least time for the connection, however short a silence may be: a handshake takes some beats."""
+"""The minimum connect timeout, however short the heartbeat timeout: a handshake takes a few beats.
+"""
 
 GREETING_S = 0.02
-"""Pause between two looks at a TLS handshake, which takes some messages to and fro."""
+"""The polling interval during a TLS handshake, which takes several round trips."""
 
 GREETINGS = 100
-"""Looks at a handshake before it is given up, which is after two seconds."""
+"""The number of polls before a handshake is abandoned, which is after two seconds."""
 
 
 class Pulse:
-    """Sends the beats to whoever connects, and has a certificate where there is a context."""
+    """Sends heartbeats to every client; with a TLS context, clients need a certificate."""
 
     def __init__(self, host: str, context: ssl.SSLContext | None = None, port: int = 0) -> None:
         isolate_tls_errors()
@@ -57,15 +58,14 @@ class Pulse:
 
     @property
     def port(self) -> int:
-        """Port where the pulse can be heard."""
+        """The port of the heartbeat listener."""
         return int(self._listener.getsockname()[1])
 
     def start(self) -> None:
-        """Begin to beat."""
         self._thread.start()
 
     def stop(self) -> None:
-        """End the thread and close every connection."""
+        """Stop the thread and close all connections."""
         self._stopped.set()
         self._thread.join()
         self._listener.close()
@@ -81,7 +81,7 @@ class Pulse:
                 try:
                     connection.send(b".")
                 except (BlockingIOError, ssl.SSLWantWriteError):
-                    continue  # the other side does not read; it has enough beats to read
+                    continue  # the peer is not reading, so it still has beats buffered
                 except OSError:
                     connection.close()
                     self._listeners.remove(connection)
@@ -136,7 +136,7 @@ async def listen_to_pulse(
     wires_address: str = "",
     on_beat: Callable[[], None] = lambda: None,
 ) -> str:
-    """Return when a worker's heartbeat stops, with the reason as a text."""
+    """Wait until a worker's heartbeat stops, and return the reason."""
     heard = asyncio.Event()
     heard_s = time.monotonic()
     limit_s = max(silent_after_s, CONNECT_LIMIT_S)
@@ -199,7 +199,7 @@ async def _read_beats(
     except OSError as error:
         return f"its heartbeat was interrupted ({error})"
     finally:
-        writer.transport.abort()  # a frozen worker would not answer the farewell of TLS
+        writer.transport.abort()  # a frozen worker would not complete the TLS shutdown
         with contextlib.suppress(OSError):
             await writer.wait_closed()
     return "its process exited"

@@ -1,4 +1,4 @@
-"""What a run has done under its present document, summed up for the judge of rollouts."""
+"""The run queries that report a replica's metrics for evaluating rollouts."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _INNER = LISTENERS | {"link in", "tool"}
 
 
 def attach(inspection: Inspection) -> None:
-    """Add ``run.fitness`` and ``run.probe``, the questions that judge a rollout."""
+    """Add the ``run.fitness`` and ``run.probe`` queries."""
     run = inspection.running
     probe: Probe | None = None
 
@@ -34,7 +34,7 @@ def attach(inspection: Inspection) -> None:
         return probe.read(frozenset(ends), frozenset(crossed))
 
     async def read(crossed: Sequence[str] = (), *, memory: bool = False) -> dict[str, Any]:
-        """Return counts that only grow, and how the run is now.
+        """Return the counters since the last deploy, and the run's current status.
 
         Args:
             crossed: Ids of nodes whose messages were counted in another partition.
@@ -61,7 +61,7 @@ def attach(inspection: Inspection) -> None:
 
 
 def _of_type(run: Run, type: str) -> list[str]:
-    """Return the nodes of a type that answer questions."""
+    """Return the IDs of the nodes of a type that respond to queries."""
     return [
         id for id in run.commons.offers if (plan := run.plan_of(id)) and plan.builtin_type == type
     ]

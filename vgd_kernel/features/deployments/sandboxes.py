@@ -1,4 +1,4 @@
-"""The sandbox of each deployment: its stored choice, its policy, and its description."""
+"""Stores, resolves and describes the sandbox of each deployment."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from vgd_kernel.services.store import Store
 
 
 class DeploymentSandboxes:
-    """Joins the server's `Access` with the store. Every method blocks.
+    """Applies the server's `Access` rules to the stored sandbox choices. Every method blocks.
 
     Attributes:
-        access: Decides by the server's settings.
+        access: The rules from the server's settings.
     """
 
     def __init__(self, store: Store, access: Access) -> None:
         self._store, self.access = store, access
 
     def choice(self, name: str) -> SandboxChoice:
-        """Return what the owner has decided for a deployment."""
+        """Return the owner's sandbox choice for a deployment."""
         return self._store[SandboxTable].get(f"deployment:{name}")
 
     def choose(self, name: str, choice: SandboxChoice) -> bool:

@@ -1,4 +1,4 @@
-"""Deployments in a server: their controller, the workers of its own cluster, and the gateway."""
+"""Sets up deployments in a server: the controller, the embedded cluster and the gateway."""
 
 from __future__ import annotations
 
@@ -40,10 +40,10 @@ logger = logging.getLogger(__name__)
 
 
 def open_trust(settings: Settings) -> Trust | None:
-    """Return who this machine is for others, None when it has no identity.
+    """Return this machine's identity and authority; None if it has no identity.
 
     Raises:
-        PlatformError: It has one that is damaged.
+        PlatformError: The identity is corrupt.
     """
     folder = identity_folder(settings)
     if not folder.exists():
@@ -101,7 +101,7 @@ def setup(platform: Platform) -> Hooks:
     async def move_secrets() -> None:
         try:
             await asyncio.to_thread(table.move_secrets)
-        except PlatformError as error:  # the deployments run all the same
+        except PlatformError as error:  # the deployments run anyway
             logger.warning("Old revisions keep their secrets until the next start: %s", error)
 
     async def start() -> None:

@@ -1,4 +1,4 @@
-"""The service behind the surfaces: deploy, start, stop, talk to, look at."""
+"""The `Deployments` service, through which routes and other features manage deployments."""
 
 from __future__ import annotations
 
@@ -69,11 +69,11 @@ from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import TaskSet
 
 NAME_RULE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
-"""Names stand in URLs, file names and logs."""
+"""Names appear in URLs, file names and logs."""
 
 
 REPLAYED = 200
-"""Events that somebody who begins to watch is shown; as many as one live frame holds."""
+"""The number of events replayed to a new watcher; as many as one live frame holds."""
 
 NO_LEADER = (
     "this server cannot reach a leader, so the current status is unknown; see `vgd servers`, and "
@@ -82,15 +82,15 @@ NO_LEADER = (
 
 
 class Deployments:
-    """Keeps flows running on workers. All calls on the loop that started it.
+    """Keeps flows running on workers. Use it only on the loop that started it.
 
     Attributes:
         root: The server's root folder.
-        admit: Raises when a deployment may not have so many copies, or may not start (True).
-        remarks: Further keys of a deployment's JSON, each a function of its name.
-        gateway: The one address of their HTTP routes.
+        admit: Gets a name, a replica count, and whether it starts; raises if that is not allowed.
+        remarks: Additional keys of a deployment's JSON, each a function of its name.
+        gateway: Serves the deployments' HTTP routes at one address.
         sandboxes: Their access to files and hosts.
-        rollouts: Judges new revisions, and knows how each one did.
+        rollouts: Evaluates new revisions, and records their outcomes.
     """
 
     def __init__(
@@ -106,18 +106,18 @@ class Deployments:
         access: Access | None = None,
         cache: Cache | None = None,
     ) -> None:
-        """Prepare; `start` does the work.
+        """Create the service without starting it.
 
         Args:
-            store: What survives.
-            settings: When a worker is lost, and how many there are.
-            cluster: Where workers come from; started when it is first needed.
-            journal_size: Records kept per deployment.
-            contexts: Context stores of the flows; the usual ones when absent.
-            clock: Wall-clock seconds.
-            root: The server's root folder; the working directory when absent.
-            access: Decides on sandboxes; none is required when absent.
-            cache: Has the wheels for workers; beside the store when absent.
+            store: The persistent store.
+            settings: The worker count and timeouts.
+            cluster: Provides the workers; started on first use.
+            journal_size: The number of records retained per deployment.
+            contexts: The flows' context stores; the defaults if None.
+            clock: Returns wall-clock seconds.
+            root: The server's root folder; the working directory if None.
+            access: The sandbox rules; if None, no sandbox is required.
+            cache: The wheel cache for workers; beside the store if None.
         """
         self._store = store
         self.root = (root or Path()).resolve()
@@ -169,7 +169,7 @@ class Deployments:
         }
 
     async def start(self) -> None:
-        """Take up the deployments of before; workers are started only when one is wanted."""
+        """Load the stored deployments; workers start only if one of them should run."""
         await self.rollouts.load()
         await self._catalogue.load()
         found = [self._catalogue.get(name) for name in self._catalogue]
@@ -182,7 +182,7 @@ class Deployments:
             self.ensure_cluster()
 
     def ensure_cluster(self) -> None:
-        """Begin to start the workers, once; returns at once."""
+        """Start the cluster in the background, unless it was already started."""
         if not self._cluster_started:
             self._cluster_started = True
             self._tasks.spawn(self.cluster.run(self.controller.see))
@@ -191,7 +191,7 @@ class Deployments:
                 self._tasks.spawn(adapt(self.cluster, self.controller, Scaler(least, most)))
 
     async def close(self) -> None:
-        """Stop the own workers, keep what is wanted; deployments start again with the server."""
+        """Stop the embedded workers. Running deployments resume when the server restarts."""
         await self.gateway.close()
         await self._tasks.close()
         await self.rollouts.write()
@@ -253,38 +253,37 @@ class Deployments:
         device_environment: Changes | None = None,
         device_secrets: Changes | None = None,
     ) -> dict[str, Any]:
-        """Deploy a flow under a name: a new revision, which is started.
+        """Deploy a flow as a new revision, and start it.
 
-        A revision that runs already takes the new one in place, when its worker still fits and the
-        environment is the same: what did not change goes on.
+        A running replica applies the revision in place if its worker still fits and the environment
+        is the same; unchanged nodes keep running.
 
         Args:
-            name: Of the deployment.
-            flow: Entries of the flow.
-            placement: What it asks of its workers, around what its tabs, groups and nodes say;
-                as before when absent.
-            environment: Environment values of its nodes; as before when absent.
-            owner: Who deploys.
-            strict: Start nothing when anything is wrong; then what runs goes on.
-            kind: What may be restarted of what runs.
-            rollout: How it takes the place of what runs; when absent, in waves on a group of
-                devices, else at once.
-            facts: What the history is to say of it: fields of its ``Outcome``.
-            origin: Its source file and folder, from `origin_of`; as before when absent.
-            sandbox: Whether it runs in a sandbox; as before when absent.
-            grants: Its further access, in place of that of before.
-            is_guest: Who deploys is a guest, who chooses no folder for a sandboxed flow; as the
-                origin says when absent.
-            device_environment: Changes of the variables that devices have for themselves.
-            device_secrets: Likewise of their secrets.
+            name: The deployment's name.
+            flow: The flow's entries.
+            placement: The flow's requirements, which its tabs, groups and nodes refine; unchanged
+                if None.
+            environment: The nodes' environment variables; unchanged if None.
+            owner: The user who deploys.
+            strict: Do not start a flow with any problem; the current revision then keeps running.
+            kind: Which running nodes restart.
+            rollout: The rollout plan; if None, waves on a group of devices, otherwise ``at-once``.
+            facts: Additional fields of the revision's ``Outcome``.
+            origin: Its source file and folder, from `origin_of`; unchanged if None.
+            sandbox: Whether it runs in a sandbox; unchanged if None.
+            grants: Its additional access, replacing earlier grants.
+            is_guest: The user is a guest, who cannot choose a sandboxed flow's folder; taken from
+                the origin if None.
+            device_environment: Changes to per-device variables.
+            device_secrets: Changes to per-device secrets.
 
         Returns:
             The deployment as JSON, with ``folder_note`` if this revision changes its folder, and
-            ``warnings`` if it shares an MQTT client id or overrides a variable.
+            ``warnings`` if it shares an MQTT client ID or overrides a variable.
 
         Raises:
             DeploymentStateError: A rollout is in progress.
-            FlowError: The name, the flow or a placement in it cannot be used.
+            FlowError: The name, the flow or a placement in it is invalid.
         """
         if not NAME_RULE.fullmatch(name):
             raise FlowError(
@@ -356,7 +355,7 @@ class Deployments:
         return replace(draft, origin=replace(origin, bundle=digest))
 
     def _value_warnings(self, revision: Revision, devices: Iterable[str]) -> Iterator[str]:
-        """Yield what keeps variables from having an effect; ``devices`` have new ones."""
+        """Yield warnings about ineffective variables; ``devices`` are those with new values."""
         values = revision.devices
         variables = dict.fromkeys(values.variables, "") | dict(revision.environment)
         yield from overridden_variables(revision.flow, variables)
@@ -553,7 +552,7 @@ class Deployments:
             return self.describe(name)
 
     async def set_desired(self, name: str, *, running: bool) -> dict[str, Any]:
-        """Start or stop a deployment; a rollout rests while it is stopped."""
+        """Start or stop a deployment; a rollout is paused while it is stopped."""
         known = self._catalogue.get(name)
         if running and known.row.desired != "running":
             self.admit(name, sum(part.placement.replicas for part in known.parts), True)
@@ -570,18 +569,18 @@ class Deployments:
             return self._with_warnings(name, changed) if running else changed
 
     async def stop_for(self, name: str, reason: str) -> None:
-        """Stop a deployment that nobody has asked to stop; its log and its ``reason`` say why."""
+        """Stop a deployment on the platform's initiative, and log and show ``reason``."""
         self.journal(name).note(reason, level="error")
         self._stopped_for[name] = reason
         await self.set_desired(name, running=False)
 
     async def scale(self, name: str, partition: str, replicas: int) -> dict[str, Any]:
-        """Have another number of copies of a partition; those that stay run on.
+        """Set a partition's replica count; the remaining replicas keep running.
 
-        The number counts for later revisions, too, until it is changed again.
+        The count also applies to later revisions, until it is changed again.
 
         Raises:
-            FlowError: There is no such partition, or the number is wrong.
+            FlowError: The partition does not exist, or the count is invalid.
         """
         known = self._catalogue.get(name)
         self.rollouts.refuse_during(name)
@@ -610,7 +609,7 @@ class Deployments:
             return self._with_warnings(name, await self._changed(name))
 
     async def drain(self, worker: str, *, on: bool) -> dict[str, Any]:
-        """Empty a worker, say before it is taken away, or use it again; return it as JSON.
+        """Drain a worker, for example before maintenance, or undo that; return it as JSON.
 
         Raises:
             UnknownWorkerError: There is no such worker.
@@ -644,7 +643,7 @@ class Deployments:
             return await self._changed(name)
 
     async def remove(self, name: str) -> None:
-        """Stop a deployment and forget it with its revisions and journal."""
+        """Stop a deployment, and delete it with its revisions and journal."""
         self._catalogue.get(name)
         async with self.rollouts.changing(name):
             self._catalogue.get(name)
@@ -673,14 +672,14 @@ class Deployments:
         self.rollouts.notice(name)
         return self.describe(name)
 
-    # -- what there is, and talk with what runs ------------------------------------------------
+    # -- queries and messages ------------------------------------------------------------------
 
     def all(self) -> list[dict[str, Any]]:
         """Return every deployment as JSON, by name."""
         return [self.describe(name) for name in self._catalogue]
 
     def is_wanted(self) -> bool:
-        """Tell whether a deployment is to run."""
+        """Return whether any deployment should be running."""
         return any(self._catalogue.get(name).row.desired == "running" for name in self._catalogue)
 
     def describe(self, name: str) -> dict[str, Any]:
@@ -713,7 +712,7 @@ class Deployments:
         return with_stopped_waves(described)
 
     def workers(self) -> dict[str, Any]:
-        """Return the workers, and what keeps more from being found, as JSON."""
+        """Return the workers and any discovery problem, as JSON."""
         self.ensure_cluster()
         machine = self.controller.machine
         cards = sorted(machine.workers.values(), key=lambda card: card.name)
@@ -733,7 +732,7 @@ class Deployments:
         return describe_worker(card, self.controller.machine, vitals)
 
     def homes(self, name: str) -> dict[str, list[str]]:
-        """Return the partitions that each node stands in, by its id; nothing when there is one.
+        """Return the partitions that contain each node, by ID; empty with one partition.
 
         Raises:
             UnknownDeploymentError: There is none.
@@ -780,12 +779,12 @@ class Deployments:
         return await self._conversations.send(name, node, msg, device)
 
     async def ask(self, name: str, question: str, args: Mapping[str, Any]) -> Any:
-        """Ask the run of a deployment; see `vgd_kernel.services.inspection`.
+        """Query a running deployment; see `vgd_kernel.services.inspection`.
 
         Raises:
-            DeploymentStateError: It does not run now.
-            WorkerLostError: Its worker went away meanwhile.
-            VgdError: What the question raises.
+            DeploymentStateError: It is not running.
+            WorkerLostError: Its worker disconnected meanwhile.
+            VgdError: The query failed.
         """
         return await self._conversations.ask(name, question, args)
 
@@ -812,9 +811,9 @@ class Deployments:
 
     @asynccontextmanager
     async def watch(self, name: str) -> AsyncIterator[asyncio.Queue[Frame]]:
-        """Give a queue of state and live frames for as long as the block runs.
+        """Yield a queue of state and live frames for the duration of the block.
 
-        The first two are the state and, marked ``replay``, what happened last.
+        The first two are the state and, marked ``replay``, the most recent events.
         """
         recent = [record.body for record in self.journal(name).recent(REPLAYED)]
         replay = {"kind": "live", "nodes": {}, "events": recent, "replay": True}

@@ -1,12 +1,12 @@
-"""Two revisions side by side: the partitions of a deployment during a canary rollout.
+"""Builds the partitions that run two revisions side by side during a canary rollout.
 
-                      ┌─▶ the rest of the old revision        in the same copy as before
+                      ┌─▶ the rest of the old revision        in the same replica as before
     source ─▶ shift ──┤
                       └─▶ the rest of the new revision        in a partition of the canary
 
-The sources stay where they are, so nothing subscribes or listens twice. The value of a message's
-key falls into one of `SLOTS` slots, and a hidden node gives the lowest ones to the canary.
-The old revision keeps its copies and its state: going back is only a matter of moving the slots.
+The sources stay where they are, so nothing subscribes or listens twice. A message's key hashes to
+one of `SLOTS` slots, and a hidden *shift* node sends the lowest slots to the canary. The old
+revision retains its replicas and state, so a rollback only moves the slots back.
 """
 
 from __future__ import annotations
@@ -31,20 +31,21 @@ _CANARY = re.compile(r"canary-\d+(:|$)")
 _GUEST_AT_BROKER = {
     "clientid": "", "cleansession": True, "birthTopic": "", "closeTopic": "", "willTopic": "",
 }  # fmt: skip
-"""A canary must not take the session of the old revision, nor announce that the flow has ended."""
+"""A canary must not take the old revision's MQTT session, nor announce that the flow has stopped.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Split:
-    """How a deployment is divided between its newest revision and another one.
+    """The traffic split between a deployment's newest revision and another one.
 
     Attributes:
-        stable: The revision of the copies that have the sources: the old one, and in the end, when
+        stable: The revision of the replicas that have the sources: the old one, and finally, once
             the canary has all messages, the newest.
-        sources: Ids of the nodes behind which the messages are divided.
-        key: Property of ``msg`` that decides for a slot; empty: the slots take turns.
-        slots: How many of them the canary has.
-        is_recalled: What the canary has not acknowledged goes to the stable copies.
+        sources: The IDs of the nodes after which traffic is split.
+        key: The ``msg`` property that selects a slot; empty for round-robin.
+        slots: The number of slots that the canary has.
+        is_recalled: Messages that the canary has not acknowledged go to the stable replicas.
     """
 
     stable: int
@@ -73,10 +74,10 @@ def side_by_side(stable: Cut, newest: Cut, sources: Collection[str], revision: i
     """Return the partitions of both revisions, joined by a crossing at each port of a source.
 
     Args:
-        stable: What has the sources.
-        newest: What the canary runs; each source stands in the partition of the same name.
-        sources: Their ids.
-        revision: Number of the newest revision.
+        stable: The partitions that have the sources.
+        newest: The canary's partitions; each source is in the partition of the same name.
+        sources: The sources' IDs.
+        revision: The number of the newest revision.
     """
     renamed = {crossing.id: f"{crossing.id}@{revision}" for crossing in newest.crossings}
     twins = {part.name: canary_partition(revision, part.name) for part in newest.partitions}

@@ -1,13 +1,13 @@
-"""The state of deployments on its way: from a flow host to the server's store and back.
+"""Synchronizes the state of replicas between a worker and the server's store.
 
-A flow host pushes what changed every interval, with a version that grows. A server that comes back
-tells the version that it has kept, and gets everything when that is not the last one.
+A worker pushes the changes at an interval, with an increasing version. A reconnecting server sends
+the version that it has stored, and gets the full state if that is not the latest.
 
-For a flow with the store ``replicated`` the server confirms each version that it has committed. It
-commits none behind one that it has missed, so a confirmation holds for all before it, too.
+For a flow with the ``replicated`` store, the server confirms each version that it commits. It
+commits no version after one that it missed, so a confirmation also covers all earlier ones.
 
 It also confirms the checkpoints of a flow whose sources wait for them. A replica that is saved on
-its worker's disk needs no confirmation, and waits for one only while the server answers promptly.
+its worker's disk needs no confirmation, and waits for one only while the server responds promptly.
 """
 
 from __future__ import annotations
@@ -31,13 +31,13 @@ from vgd_kernel.services.contexts.keeping import StateKeeper
 logger = logging.getLogger(__name__)
 
 FRAME_BYTES = 1024 * 1024
-"""Values that go into one frame: writing it takes milliseconds, and flows have a turn then."""
+"""The size of one frame's values: writing it takes milliseconds, and then flows get a turn."""
 
 CONFIRM_LIMIT_S = 1.0
 """Longest wait for a server to confirm a checkpoint."""
 
 Push = Callable[[dict[str, Any]], Awaitable[None]]
-"""Hands a frame to a server, and returns when that has taken most of what was sent."""
+"""Sends a frame to a server, and waits for the write buffer to drain."""
 
 
 def to_rows(values: Mapping[StateKey, bytes | None]) -> list[list[str | None]]:
@@ -57,10 +57,10 @@ def from_rows(rows: Iterable[Any]) -> dict[StateKey, bytes | None]:
 
 
 class HostedState:
-    """The worker's end: hands changes of one run to the servers that follow it.
+    """The worker's side, which pushes one run's state changes to the subscribed servers.
 
     Attributes:
-        keeper: Looks at the run.
+        keeper: Detects the run's changes.
     """
 
     def __init__(
@@ -75,17 +75,17 @@ class HostedState:
         mirror: Callable[..., Awaitable[None]] | None = None,
         is_on_disk: Callable[[], bool] = lambda: False,
     ) -> None:
-        """Begin with what the server has kept.
+        """Start from the stored state.
 
         Args:
-            kept: Its values.
-            interval_s: Time between two looks at the run.
-            volatile: Names of context stores that are not kept.
-            tell: Gets a sentence for each value that cannot be kept.
+            kept: The stored values.
+            interval_s: The interval between checks for changes.
+            volatile: The names of the context stores that are not saved.
+            tell: Gets a warning for each value that cannot be saved.
             snapshot: See `StateKeeper`.
-            first_version: Above 0 when the values are not the server's: it gets all of them then.
+            first_version: Above 0 if the values are not the server's, which then gets all of them.
             mirror: Gets each batch, ``whole`` and ``is_sent``, before the servers do.
-            is_on_disk: Tells whether the worker's disk has all that ``mirror`` got.
+            is_on_disk: Returns whether the worker's disk has everything that ``mirror`` got.
         """
         self.keeper = StateKeeper(
             kept,
@@ -102,14 +102,14 @@ class HostedState:
         self._mirror, self._is_on_disk = mirror, is_on_disk
         self._checkpoint = self._given_up = -1  # versions: the last one, and one that timed out
         self._version = first_version
-        self._is_whole = False  # what is written next is all that there is
-        self._followers: dict[object, Push | None] = {}  # None: between two writes, soon
+        self._is_whole = False  # the next write is the full state
+        self._followers: dict[object, Push | None] = {}  # None until a gap between two writes
         self._awaited = self._confirmed = first_version
         self._asked = first_version  # the last version that asked for a confirmation
         self._confirmation = asyncio.Event()
 
     async def follow(self, key: object, push: Push, *, version: int) -> None:
-        """Push every change from now on; everything first when more than ``version`` is there."""
+        """Push all future changes, preceded by the full state if ``version`` is outdated."""
 
         def begins_anew() -> bool:
             if key in self._followers:
@@ -125,7 +125,7 @@ class HostedState:
         self._followers.pop(key, None)
 
     def confirm(self, version: int) -> None:
-        """Hear that the server has committed all up to a version."""
+        """Record that the server has committed everything up to a version."""
         self._confirmed = max(self._confirmed, version)
         confirmation, self._confirmation = self._confirmation, asyncio.Event()
         confirmation.set()
@@ -142,7 +142,7 @@ class HostedState:
         """Tell whether the last checkpoint is where the replica would restart from."""
         version = self._checkpoint
         if self._confirmed < version and self._mirror is not None and not self._is_on_disk():
-            await self._mirror({}, whole=False, is_sent=False)  # it writes what it had refused
+            await self._mirror({}, whole=False, is_sent=False)  # retry the failed write
         is_prompt = bool(self._followers) and self._confirmed >= self._given_up
         if self._confirmed < version and (is_prompt or not self._is_on_disk()):
             with contextlib.suppress(TimeoutError):
@@ -185,7 +185,7 @@ def _is_final(item: tuple[StateKey, bytes | None]) -> bool:
 def parts(
     values: Mapping[StateKey, bytes | None],
 ) -> Iterator[dict[StateKey, bytes | None]]:
-    """Yield values in pieces that a link can take; at least one, which may be empty."""
+    """Split values into chunks of one frame each; at least one, which may be empty."""
     part: dict[StateKey, bytes | None] = {}
     size = 0
     for key, data in values.items():
@@ -198,7 +198,7 @@ def parts(
 
 
 class StateBook:
-    """The server's end: writes what comes in, in order, in a thread."""
+    """The server's side, which writes incoming state frames in order, in a thread."""
 
     def __init__(
         self,
@@ -208,13 +208,13 @@ class StateBook:
         on_commit: Callable[[str, int, int], None] = lambda *_: None,
         on_gap: Callable[[str, int], None] = lambda *_: None,
     ) -> None:
-        """Write to a table.
+        """Create the writer.
 
         Args:
-            table: The table.
-            write: Calls a method of it beside the loop.
-            on_commit: Gets copy, epoch and version of a frame whose worker waits for that.
-            on_gap: Gets copy and epoch when a frame could not be written.
+            table: The state table.
+            write: Calls one of its methods off the event loop.
+            on_commit: Gets the replica, epoch and version of a frame that needs confirmation.
+            on_gap: Gets the replica and epoch when a frame could not be written.
         """
         self._table = table
         self._write = write
@@ -225,7 +225,7 @@ class StateBook:
         self._arriving: dict[tuple[str, int], set[StateKey]] = {}
 
     def take_up(self, name: str, epoch: int, frame: Mapping[str, Any]) -> None:
-        """Write a frame of a worker soon."""
+        """Queue a worker's frame for writing."""
         self._waiting.put_nowait((name, epoch, frame))
 
     async def run(self) -> None:
@@ -244,7 +244,7 @@ class StateBook:
                 self._waiting.task_done()
 
     async def _apply(self, name: str, epoch: int, frame: Mapping[str, Any]) -> None:
-        """Write a frame. Of a whole state in several, nothing is deleted before the last."""
+        """Write a frame. A full state in several frames deletes nothing until the last."""
         run, is_last = (name, epoch), frame.get("last", True)
         changes = StateChanges(epoch, int(frame["version"]), from_rows(frame["values"]))
         if frame["whole"]:
@@ -265,16 +265,16 @@ class StateBook:
             self._on_commit(name, epoch, changes.version)
 
     async def begin(self, name: str, epoch: int) -> dict[StateKey, bytes]:
-        """Return what is kept, for a run that starts; what came before is written first."""
+        """Return the stored state for a starting run, after flushing earlier frames."""
         await self._waiting.join()
         values: dict[StateKey, bytes] = await self._write(self._table.begin, name, epoch)
         return values
 
     async def version(self, name: str, epoch: int) -> int:
-        """Return the version that is kept of a run, -1 when none is."""
+        """Return a run's stored version, or -1."""
         await self._waiting.join()
         return await asyncio.to_thread(self._table.version, name, epoch)
 
     async def drain(self) -> None:
-        """Wait until all is written."""
+        """Wait until all queued frames are written."""
         await self._waiting.join()

@@ -1,4 +1,4 @@
-"""A deployment as a Python object: state, messages in and out, logs, stop."""
+"""The core of the notebook's `Deployment` object: status, messages, logs and rollouts."""
 
 from __future__ import annotations
 
@@ -98,7 +98,8 @@ class BaseDeployment(ExtendedRun):
 
     def _print_urls(self) -> None:
         status = self.status()
-        stream = sys.stdout if "ipykernel" in sys.modules else sys.stderr  # a script's is its own
+        # leave a script's stdout alone
+        stream = sys.stdout if "ipykernel" in sys.modules else sys.stderr
         stream.writelines(
             f"{line}\n" for line in (*url_lines(status), *status.get("url_notes", ()))
         )
@@ -125,7 +126,8 @@ class BaseDeployment(ExtendedRun):
         deadline = time.monotonic() + timeout_s
         with Progress(self.name, unit="parts") as show:
             while time.monotonic() < deadline:
-                workers = self._has_workers()  # before: one that joins now changes the state
+                # check first: a worker that joins now changes the state
+                workers = self._has_workers()
                 status = shown(self.status())
                 state = status["state"]
                 states = [shown(part)["state"] for part in status["partitions"]]
@@ -231,7 +233,7 @@ class BaseDeployment(ExtendedRun):
         return payload_frame(msg.get("payload") for msg in self._arrived(node, count, timeout_s))
 
     def _arrived(self, node: str | NodeId | None, count: int, timeout_s: float) -> ShownMessages:
-        """Return the messages; who called the public method is warned of what is cut."""
+        """Fetch the messages, and warn the public method's caller about truncated values."""
         deadline = time.monotonic() + timeout_s
         arrived, cuts, after = ShownMessages(), list[str](), 0
         node, is_checked = id_or_name(node) if node else None, False
@@ -389,7 +391,6 @@ class BaseDeployment(ExtendedRun):
         self._server().remove(self.name)
 
     def __repr__(self) -> str:
-        """Say name, state and worker."""
         try:
             status = shown(self.status())
         except ServerError as error:
@@ -403,7 +404,7 @@ class BaseDeployment(ExtendedRun):
         )
 
     def _news(self, status: Mapping[str, Any]) -> str:
-        """Return what its rollout does, why it is unhealthy, or how its last rollout ended."""
+        """Return the rollout's status, the reason for being unhealthy, or the last verdict."""
         if rollout := status.get("rollout"):
             return f"{rollout['text']} {rollout['note']}".strip()
         if status.get("health", {}).get("state") == "unhealthy":
@@ -429,7 +430,8 @@ class BaseDeployment(ExtendedRun):
         return card(
             self.name,
             state=status["state"],
-            about=status["reason"] if is_degraded else self._news(status),  # a fact would be cut
+            # a fact would be truncated
+            about=status["reason"] if is_degraded else self._news(status),
             facts={key: status.get(key) for key in ("revision", "worker", "labels")}
             | {"reason": "" if is_degraded else status.get("reason")},
             lines=(*url_lines(status), *status.get("url_notes", ())),
@@ -439,18 +441,13 @@ class BaseDeployment(ExtendedRun):
 
 
 def _part_row(part: dict[str, Any]) -> tuple[str, ...]:
-    """Return what a table says about one copy of a partition."""
+    """Return the table row for one replica."""
     about = part["reason"] or f"{part['rate']:,.0f} messages/s"
     return part_name(part), part["state"], part["worker"] or "", about
 
 
 def restored(record: Mapping[str, Any], on_cut: Callable[[str], None]) -> Message:
-    """Return the message of a record.
-
-    Args:
-        record: Of a debug node, as the server has it.
-        on_cut: Hears in words of each value of which the server kept only the beginning.
-    """
+    """Rebuild the message of a debug record; ``on_cut`` gets a note for each truncated value."""
     node = record.get("name") or record["node"]
 
     def cut_table(rows: int, of: int) -> None:
@@ -469,13 +466,13 @@ def restored(record: Mapping[str, Any], on_cut: Callable[[str], None]) -> Messag
     for key, data in exact.items():
         try:
             msg[key] = read(data, cut_table)
-        except ImportError:  # of a library that only the worker has: what JSON says of it stays
+        except ImportError:  # only the worker has the library; keep the JSON form
             continue
     return msg
 
 
 def _table(value: Mapping[str, Any], on_cut: Callable[[int, int], None]) -> Any:
-    """Return the table of which only the JSON form is there: one of a worker of before."""
+    """Rebuild a DataFrame from its JSON form, which is all that an older worker sends."""
     import pandas as pd
 
     if len(value["data"]) < value["rows"]:

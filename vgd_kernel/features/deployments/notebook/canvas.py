@@ -1,8 +1,7 @@
-"""The deployment of a flow, as the canvas in a notebook shows it and acts on it.
+"""Shows and controls a flow's deployment from the canvas in a notebook.
 
-The canvas shows what runs in the kernel. While nothing does, it shows the deployment with the name
-of the flow, if there is one, as the canvas of a document does: frames come from the server and are
-handed on, commands and questions go there.
+The canvas shows the run in the kernel. Without one, it shows the deployment with the flow's name,
+if that exists: frames are relayed from the server, and commands and queries are sent there.
 """
 
 from __future__ import annotations
@@ -31,20 +30,19 @@ if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
 
 AGAIN_S = 1.0
-"""Pause before the stream of a deployment is opened again."""
+"""The delay before a deployment's stream is reopened."""
 
 _following: WeakValueDictionary[tuple[str, str], Hosting] = WeakValueDictionary()
-"""Who follows a deployment: the newest canvas, as a cell that runs again leaves its old ones."""
+"""The canvas that follows each deployment: the newest, because rerunning a cell leaves old ones."""
 
 
 class Hosting(RemoteRun):
-    """The part of a desk that deals with the server.
+    """The part of a canvas backend that talks to the server.
 
-    As `Questions` it answers what may be asked of a run, by asking the deployment.
+    It implements `Questions` by forwarding the queries about a run to the deployment.
     """
 
     def __init__(self, desk: Desk) -> None:
-        """Show nothing until the canvas asks, or the flow is deployed."""
         super().__init__()
         self._flow = desk.flow
         self._folder: Callable[[], Path] = lambda: desk.folder
@@ -74,14 +72,14 @@ class Hosting(RemoteRun):
         return self._flow.live is None and status.get("desired") == "running"
 
     def close(self) -> None:
-        """Let go of the flow and of the server."""
+        """Stop observing the flow, and disconnect from the server."""
         self._forget()
         self._leave()
 
-    # What a person does
+    # Commands from the canvas
 
     def take(self, command: Mapping[str, Any]) -> bool:
-        """Carry out a command of the canvas if it is for the deployment, and tell whether it is."""
+        """Execute a canvas command if it is for the deployment; return whether it was."""
         kind, node, name = command.get("command"), str(command.get("node", "")), self._name
         if kind == "deploy":
             self._do(lambda: self._deploy(command))
@@ -98,7 +96,7 @@ class Hosting(RemoteRun):
         return True
 
     def _do(self, work: Callable[[], object]) -> None:
-        """Do what waits for the server beside the kernel's cells; its errors are shown."""
+        """Run a blocking server call in the background, and show its errors on the canvas."""
 
         async def carry_out() -> None:
             try:
@@ -112,7 +110,7 @@ class Hosting(RemoteRun):
         asyncio.run_coroutine_threadsafe(carry_out(), engine_loop().loop)
 
     def _server(self) -> Client:
-        """Return the client of where the deployment is that the canvas shows."""
+        """Return the client for the server or space of the displayed deployment."""
         return connect(space=self.space)
 
     def _deploy(self, command: Mapping[str, Any]) -> None:
@@ -130,7 +128,7 @@ class Hosting(RemoteRun):
         )
 
     async def _reach(self, space: str | None = None, **access: Any) -> dict[str, Any]:
-        """Return what the flow would reach as a deployment, with a switch and grants."""
+        """Return what the flow would access if deployed with these sandbox settings."""
         from vgd_kernel.notebook.reach import preview_reach
         from vgd_kernel.services.confinement.grants import Grants
 
@@ -148,7 +146,7 @@ class Hosting(RemoteRun):
         )  # fmt: skip
 
     async def _placement(self) -> dict[str, Any]:
-        """Return what the flow as a whole asks of its workers; from now on show its deployment."""
+        """Return the placement of the flow's deployment, and start following it."""
         client = await asyncio.to_thread(self._server if self.space else known_server)
         if client is None:
             return {}
@@ -193,7 +191,7 @@ class Hosting(RemoteRun):
         workers = [] if client is None else await asyncio.to_thread(client.workers)
         return [pair for worker in workers for pair in worker["labels"].items()]
 
-    # What the canvas shows
+    # Frames to the canvas
 
     def show(self) -> None:
         """Show the state of the deployment, unless the flow runs in the kernel."""
@@ -222,10 +220,10 @@ class Hosting(RemoteRun):
         """Show the deployment again, after a run in the kernel."""
         if self._task is not None:
             self.show()
-            self.follow(self._name)  # whose first frames are whole
+            self.follow(self._name)  # a new stream starts with complete frames
 
     def follow(self, name: str) -> None:
-        """Show a deployment from now on, as it was deployed."""
+        """Start showing a deployment."""
         self._leave()
         if (before := _following.get((self.space, name))) is not None:
             before._leave()
@@ -234,7 +232,7 @@ class Hosting(RemoteRun):
         self._task = asyncio.run_coroutine_threadsafe(self._follow(name), engine_loop().loop)
 
     def deployed(self, name: str, space: str = "") -> None:
-        """Show the deployment that was made of the flow as it is now."""
+        """Show the deployment that was just created from the flow."""
         self._edited, self.space = False, space
         self.follow(name)
 
@@ -250,7 +248,7 @@ class Hosting(RemoteRun):
             self.show()
 
     async def _follow(self, name: str) -> None:
-        """Hand on the frames of a deployment until it is removed."""
+        """Relay the frames of a deployment until it is removed."""
         from websockets.asyncio.client import connect as open_socket
         from websockets.exceptions import WebSocketException
 
@@ -289,10 +287,10 @@ class Hosting(RemoteRun):
             self._post(frame)
 
     async def answer(self, question: str, args: Mapping[str, Any]) -> Any:
-        """Ask the deployment.
+        """Send a query to the deployment.
 
         Raises:
-            FlowError: What it answers when it refuses, or that it cannot be reached.
+            FlowError: The query failed, or the server is unreachable.
         """
         if self._socket is None:
             raise FlowError("The deployment's server is unreachable. Try again.")

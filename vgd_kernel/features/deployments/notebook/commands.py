@@ -1,7 +1,7 @@
-"""``%vgd`` commands that know the flows of the notebook as well as deployments.
+"""The ``%vgd`` commands that handle both the notebook's flows and deployments.
 
-``%vgd deploy cleaning`` takes the name of a flow as well as a file, and returns the deployment;
-``ps``, ``logs`` and ``stop`` also know what runs in this kernel.
+``%vgd deploy cleaning`` accepts a flow's name as well as a file, and returns the deployment.
+``ps``, ``logs`` and ``stop`` also cover the runs in this kernel.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ class DeploymentCommands(Commands):
             self._call(["logs", arguments.name, *options])
             return
         for line in flow.live.messages() if arguments.messages else flow.live.logs():
-            print(line)  # noqa: T201 - what the command line does
+            print(line)  # noqa: T201 - as on the command line
 
     def _stop(self, arguments: argparse.Namespace) -> None:
         """Stop a run in this kernel, else a deployment."""

@@ -1,4 +1,4 @@
-"""A deployment as a Plotly figure: its parts on a small map of workers, and what it told lately."""
+"""Plots a deployment with Plotly: its replicas by worker, and its recent message rate."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ if TYPE_CHECKING:
 FAINT = "rgba(128,128,128,0.25)"
 
 NOWHERE = "no worker"
-"""Where parts stand that wait for one."""
+"""The column for replicas that are waiting for a worker."""
 
 
 def draw(
     status: Mapping[str, Any], times: Iterable[float], *, until: float, span_s: int
 ) -> go.Figure:
-    """Return a figure: above a column per worker with its parts, below a sparkline.
+    """Return a figure with a column of replicas per worker, above a sparkline.
 
     Args:
-        status: The deployment, as the server describes it.
+        status: The deployment's JSON.
         times: When messages reached its debug nodes, in epoch seconds.
-        until: End of the sparkline, in epoch seconds.
-        span_s: Its length, in whole seconds.
+        until: The end of the sparkline, in epoch seconds.
+        span_s: Its length in seconds.
     """
     import plotly.graph_objects as go
     from plotly.subplots import make_subplots
@@ -59,7 +59,7 @@ def draw(
         height=220,
         margin={"l": 50, "r": 80, "t": 10, "b": 25},
         template=None,
-        font={"color": "#757575"},  # it is read on white and on black
+        font={"color": "#757575"},  # readable on white and on black
         paper_bgcolor=CLEAR,
         plot_bgcolor=CLEAR,
     )
@@ -94,7 +94,7 @@ def _map(go: Any, partitions: Iterable[Mapping[str, Any]]) -> go.Scatter:
 
 
 def part_name(part: Mapping[str, Any]) -> str:
-    """Return the name of a copy of a partition."""
+    """Return a replica's display name."""
     if "device" in part:
         return f"{part['name']} on {part['device']}"
     return f"{part['name']} #{part['replica']}" if part["replica"] else str(part["name"])

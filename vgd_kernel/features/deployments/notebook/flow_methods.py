@@ -1,4 +1,4 @@
-"""What a flow gains from deployments: it keeps running on the server."""
+"""The `Flow` methods that deploy and promote a flow."""
 
 from __future__ import annotations
 

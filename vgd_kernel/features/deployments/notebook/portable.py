@@ -1,7 +1,7 @@
-"""A flow whose nodes run elsewhere: node types of this notebook become nodes with code.
+"""Makes a notebook's flow portable by converting its function nodes to ``python`` nodes.
 
-Workers and jobs know the node types that are installed, not those that `vgd_kernel.node` has made
-of functions of a notebook. Such a node leaves as a ``python`` node that does the same.
+Workers and jobs know the installed node types, but not those that `vgd_kernel.node` created from a
+notebook's functions. Each such node is exported as an equivalent ``python`` node.
 """
 
 from __future__ import annotations
@@ -30,15 +30,16 @@ from vgd_kernel.notebook.needed_code import (
 
 
 def portable(flow: FlowDocument, registry: Registry, *, strict: bool = False) -> list[Entry]:
-    """Return the entries of a flow as other processes can run them.
+    """Return a flow's entries in a form that other processes can run.
 
     Args:
         flow: The flow.
         registry: Its node types.
-        strict: Refuse a node that cannot leave; else a warning names it, and it is left out there.
+        strict: Raise for a node that cannot be exported, instead of warning that it is skipped.
 
     Raises:
-        FunctionCodeError: With ``strict``, the function of a node uses what cannot go along.
+        FunctionCodeError: With ``strict``, a node's function uses something that cannot be
+            exported.
     """
     entries = flow.canonical()
     own = registry.added
@@ -49,7 +50,7 @@ def portable(flow: FlowDocument, registry: Registry, *, strict: bool = False) ->
             entries[position] = {**entry, "type": plain}  # no other process overrides it
         if cls is None:
             continue
-        entries[position] = registry.pinned([entry])[0]  # unless it can leave as code
+        entries[position] = registry.pinned([entry])[0]  # unless it can be exported as code
         if not issubclass(cls, FunctionNode):
             continue
         try:
@@ -105,7 +106,7 @@ def _code(cls: type[FunctionNode], fields: Mapping[str, Any], open_fields: Seque
 
 
 def _handle(cls: type[FunctionNode], call: str) -> str:
-    """Return the function of the message, for each kind of function of its own."""
+    """Return the source of ``handle(msg)`` for a plain, async or generator function."""
     function = cls.function
     many = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
     waits = inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)

@@ -1,4 +1,4 @@
-"""What a notebook sees of rollouts: the history of a deployment, and what a promotion changes."""
+"""Notebook displays for a deployment's revision history and for a promotion preview."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ if TYPE_CHECKING:
     import pandas as pd
 
 SHOWN_REVISIONS = 20
-"""The newest ones; `History.frame` has all."""
+"""The number of recent revisions that are displayed; `History.frame` has all."""
 
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """How the revisions of a deployment did.
+    """The outcomes and metrics of a deployment's revisions.
 
     Attributes:
-        name: Of the deployment.
+        name: The deployment name.
         revisions: Oldest first, each with ``verdict``, ``text`` and ``availability``.
         figures: ``availability``, ``healthy`` (the share of the time within the limits of its
-            fitness nodes), ``mttr_s``, ``change_failure_rate`` and ``deployments_per_day`` of the
-            last ``days``; None where there is nothing to compute one from.
+            fitness nodes), ``mttr_s``, ``change_failure_rate`` and ``deployments_per_day`` over the
+            last ``days``. A metric without data is None.
     """
 
     name: str
@@ -40,7 +40,6 @@ class History:
         return pd.DataFrame(self.revisions).set_index("revision")
 
     def __repr__(self) -> str:
-        """Say the figures."""
         figures = ", ".join(f"{name} {text}" for name, text in figure_texts(self.figures).items())
         return f'<History of "{self.name}": {figures}>'
 
@@ -69,17 +68,16 @@ def _row(revision: dict[str, Any]) -> tuple[Any, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Promotion:
-    """What promoting a deployment to a stage changes.
+    """A preview of the changes that promoting a deployment to a stage would make.
 
     Attributes:
-        facts: ``changes`` of the flow, ``values``, ``secrets``, ``placement``, and the
-            ``obstacles`` that keep it from being promoted.
+        facts: The flow's ``changes``, ``values``, ``secrets`` and ``placement``, and the
+            ``obstacles`` that block the promotion.
     """
 
     facts: dict[str, Any]
 
     def __repr__(self) -> str:
-        """Say what differs, a line each."""
         return "\n".join(promotion_lines(self.facts))
 
     def _repr_html_(self) -> str:

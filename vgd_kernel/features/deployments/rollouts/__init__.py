@@ -1,1 +1,1 @@
-"""Rollouts: how a new revision replaces the old one, and what the history says of each."""
+"""Rollouts, which replace and evaluate revisions, and the history of their outcomes."""

@@ -1,9 +1,9 @@
-"""Does a new revision do what the old one does? Needs no fitness node. No I/O, no clock.
+"""Detects behavior changes between two revisions, without a fitness node. No I/O, no clock.
 
-It compares the classes of HTTP statuses, the share of the messages that reaches each end of the
-flow, and latency. A measure has *changed* when its score passes the number of measures over `ALPHA`
-and stays there for some time. It is *suspect* when it looks changed without that proof; then the
-revision neither gets a larger share nor passes.
+It compares HTTP status classes, the share of messages that reaches each end of the flow, and
+latency. A measure has *changed* when its score exceeds the number of measures divided by `ALPHA`
+and stays there for some time. It is *suspect* when it looks changed without that proof; the
+revision then neither gets a larger share nor passes.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from vgd_kernel.features.deployments.rollouts.measures import (
 from vgd_kernel.features.deployments.rollouts.model import Aspect
 
 ALPHA = 0.002
-"""Share of rollouts without a difference that all these measures together may stop."""
+"""The false positive rate per rollout, for all these measures together."""
 
 SUSPECT = 2.0
 """The score from which a measure is suspect."""
@@ -55,7 +55,7 @@ _MOST_MARKS = 64
 
 @dataclass(frozen=True, slots=True)
 class _Finding:
-    """One measure now; ``score`` allows for messages in transit, ``is_suspect`` hardly does."""
+    """The result for one measure. ``is_suspect`` allows less for messages in transit."""
 
     key: str
     name: str
@@ -67,16 +67,16 @@ class _Finding:
 
 
 class Behavior(BaseModel):
-    """What both revisions have done.
+    """The observed statuses, outputs and latencies of both revisions.
 
     Attributes:
-        ends: Of the old revision.
-        shares: By class of status, ``errors``, and ``end:ID``.
-        latencies: By id of the end; also until a crossing, and inside of a node.
-        marks: Times, each with the messages of the old and the new revision until then.
+        ends: The ends of the old revision.
+        shares: By status class, ``errors``, and ``end:ID``.
+        latencies: By end ID; also the time to a crossing, and inside a node.
+        marks: Timestamps, each with the cumulative messages of the old and the new revision.
         unpaired: Messages of the new revision in slices in which the old one had none.
-        proven_at_s: By measure, since when its change is proven.
-        is_in_place: The old revision is the one of before the rollout.
+        proven_at_s: When each measure's change was first proven.
+        is_in_place: The baseline is the old revision before the rollout.
         has_older_worker: Statuses and ends cannot be compared.
     """
 
@@ -91,7 +91,7 @@ class Behavior(BaseModel):
 
     @classmethod
     def begin(cls, ends: list[End], past: Sequence[Counts], *, is_in_place: bool) -> Behavior:
-        """Return the behavior of a rollout that begins, given the old revision's last slices."""
+        """Create the comparison for a new rollout, from the old revision's last slices."""
         self = cls(ends=ends, is_in_place=is_in_place)
         past = [counts for counts in past if OLDER_WORKER not in counts]
         for key, source, _ in self._counted():
@@ -114,7 +114,7 @@ class Behavior(BaseModel):
             yield f"end:{end.old}", f"received:{end.old}", f"received:{end.new}"
 
     def _fill_baselines(self) -> None:
-        """With too few samples, a flow whose nodes are quick and hold nothing is quick."""
+        """With too few samples, assume low latency if nodes are fast and hold no messages."""
         in_node = self._latency(_IN_NODE).old
         for end in self.ends:
             latency, share = self._latency(end.old), self.shares[f"end:{end.old}"]
@@ -130,7 +130,7 @@ class Behavior(BaseModel):
         return self.latencies[key]
 
     def add(self, old: Counts | None, new: Counts, seconds: float) -> None:
-        """Take one slice; without ``old`` the new revision is compared with the time before."""
+        """Add a time slice. Without ``old``, the baseline is the time before the rollout."""
         self.is_in_place = old is None
         old = old or {}
         self.has_older_worker |= OLDER_WORKER in old or OLDER_WORKER in new
@@ -165,7 +165,7 @@ class Behavior(BaseModel):
             times.add(samples[id], counts.get(f"untimed:{id}", 0))
 
     def checks(self, accepted: Collection[Aspect], *, is_keyed: bool, is_over: bool) -> list[Check]:
-        """Return a check for each aspect with data; *too little traffic* stands for suspect.
+        """Return a check for each aspect with data; *too little traffic* means suspect.
 
         Args:
             accepted: The aspects in which changes are intended.

@@ -1,18 +1,18 @@
-"""The course of one rollout: a pure machine that is shown how things are, about every second.
+"""The state machine of one rollout. Pure; it gets an observation about once a second.
 
-    starting      the new revision starts: beside the old one, or in its place
-    judging       it has its share of the messages, step by step, and is compared
-    waiting       the time is up without an answer; judging goes on until there is one. Or it is
-                  *held*: it behaves differently, and gets no messages until a person decides
-    handing over  it has won, and gets all messages; the old copies finish what they have
-    updating      the old copies, now without messages, take the new revision in place
-    returning     the messages go back to these copies; the canary finishes what it has
+    starting      the new revision starts, beside the old one or in its place
+    judging       it gets a growing share of the messages, and is compared
+    waiting       time is up without a verdict, so evaluation continues. Or it is *held*: it
+                  behaves differently, and gets no messages until a user decides
+    handing over  it has won and gets all messages; the old replicas finish theirs
+    updating      the old replicas, now idle, apply the new revision in place
+    returning     the messages go back to these replicas; the canary finishes its own
     over
 
-A revision that loses goes to *returning* from wherever it is. One that was switched in place needs
-no way back and is *over* with its verdict; it cannot be held, and is rolled back instead. Time is
-the sum of the steps that the driver reports, so a clock that jumps, a stopped deployment or a
-server that is away neither shorten nor end anything.
+A revision that loses goes to *returning* from any phase. One that was switched in place is *over*
+as soon as it has a verdict; it cannot be held, and is rolled back instead. Time is the sum of the
+steps that the driver reports, so a clock jump, a stopped deployment or a server outage neither
+shortens nor ends a rollout.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from vgd_kernel.features.deployments.rollouts.measures import LEAST_MESSAGES
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, span_text
 
 START_LIMIT_S = 120.0
-"""A revision that does not run by then finds no worker."""
+"""A revision that is not running by then is assumed to have no worker."""
 
 RECALL_AFTER_S = 45.0
 """A canary that has not handled its messages by then hangs: longer than a handler may take."""
@@ -39,10 +39,10 @@ DRAIN_LIMIT_S = 600.0
 """Longest wait for the messages that a canary's nodes hold for a time, as *delay* does."""
 
 MORE_ERRORS = 10.0
-"""A canary whose error rate is so many percentage points higher gets no larger share."""
+"""A canary whose error rate is this many percentage points higher gets no larger share."""
 
 NO_KEY_AFTER = 100
-"""A canary that got none of so many messages has no key, and needs a larger share to get one."""
+"""A canary that got none of this many messages has no key, and needs a larger share to get one."""
 
 OLDER_WORKER_NOTE = (
     "A worker runs an older version, so HTTP statuses, outputs and waiting times are not compared."
@@ -55,18 +55,18 @@ Ruling = Literal["judging", "passed", "too little traffic", "accepted", "aborted
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """How a deployment is, a step after the last look.
+    """One observation of a deployment during a rollout.
 
     Attributes:
-        passed_s: Time since then.
-        is_ready: Every copy runs the revision that it is to run.
-        obstacle: Why not, when that is known.
-        trouble: What has gone wrong with the new revision, apart from its figures.
-        old: What the old revision did meanwhile; None when it does not run.
-        new: What the new one did; None when a copy did not answer.
+        passed_s: The time since the last observation.
+        is_ready: Every replica runs its target revision.
+        obstacle: Why not, if that is known.
+        trouble: A failure of the new revision, other than its metrics.
+        old: The old revision's counts for the interval; None if it is not running.
+        new: The new revision's counts; None if a replica did not respond.
         failures: Why expressions of the new revision fail, by goal.
-        is_shifted: All slots are where they are to be.
-        is_drained: The canary holds no message.
+        is_shifted: All slots have reached their target revision.
+        is_drained: The canary holds no messages.
     """
 
     passed_s: float
@@ -81,26 +81,27 @@ class Look:
 
 
 class Course(BaseModel):
-    """A rollout in progress, as it is kept in the store.
+    """The persisted state of a rollout in progress.
 
     Attributes:
-        plan: What was asked for; its key is the one that counts.
+        plan: The requested plan, with the key that is in effect.
         base: The revision that ran before.
-        sources: Ids of the nodes behind which the messages are divided; none: switched in place.
-        note: Why it is not split, or what splitting costs.
-        known_problems: Nodes that the old revision had to leave out, too.
+        sources: The IDs of the nodes after which traffic is split; empty if switched in place.
+        note: Why traffic is not split, or a caveat of splitting it.
+        known_problems: The nodes that the old revision also had to skip.
         phase: See the module.
-        phase_s: Time in this phase.
-        trial: The evidence.
-        behavior: That of statuses, outputs and latency; None if an earlier version began it.
-        checks: What they say.
-        stage: Index of the share that the canary has earned.
-        held_for: The changes for which it is held; empty when it is not.
+        phase_s: The time in this phase.
+        trial: The evidence for the fitness functions.
+        behavior: The evidence on statuses, outputs and latency; None if an older release started
+            it.
+        checks: The latest results of both.
+        stage: The index of the share that the canary has reached.
+        held_for: The changes for which it is held; empty if it is not.
         ruling: The verdict.
-        reason: Why, as part of a sentence.
-        obstacle: What the present phase waits for.
-        is_recalled: What the canary has not acknowledged goes to the other copies.
-        calm_looks: Looks in a row at which the canary held nothing.
+        reason: The reason for the verdict, as a clause.
+        obstacle: What the current phase is waiting for.
+        is_recalled: Messages that the canary has not acknowledged go to the other replicas.
+        calm_looks: Consecutive observations in which the canary held no messages.
     """
 
     plan: RolloutPlan
@@ -128,7 +129,7 @@ class Course(BaseModel):
 
     @property
     def goes_back(self) -> bool:
-        """Whether the old revision is to run in the end."""
+        """Whether the rollout ends with the old revision."""
         return self.ruling in ("aborted", "rolled back")
 
     @property
@@ -138,7 +139,7 @@ class Course(BaseModel):
 
     @property
     def progress(self) -> float:
-        """Share of the time of judging that is over, from 0 to 1."""
+        """The fraction of the evaluation time that has elapsed, from 0 to 1."""
         if self.ruling != "judging" or self.judged_s >= self.plan.duration_s:
             return 1.0
         return self.judged_s / self.plan.duration_s
@@ -160,7 +161,7 @@ class Course(BaseModel):
         return sorted({id for end in self.behavior.ends for id in (end.old, end.new) if id})
 
     def step(self, look: Look, goals: Sequence[Goal]) -> None:
-        """Go on by one look."""
+        """Advance by one observation."""
         self.phase_s += look.passed_s
         self.obstacle = "" if look.is_ready else look.obstacle
         if self.phase == "returning":
@@ -180,7 +181,7 @@ class Course(BaseModel):
             self._enter("returning")
 
     def finish(self, who: str) -> None:
-        """Keep the new revision, as a person says; asked again, wait for no held messages."""
+        """Keep the new revision at a user's request. A repeated call skips the draining."""
         if self.ruling == "judging":
             if self.phase == "starting":
                 self.sources = ()  # there is no canary to hand over to
@@ -190,7 +191,7 @@ class Course(BaseModel):
             self.phase_s = DRAIN_LIMIT_S
 
     def abort(self, who: str) -> None:
-        """Go back to the old revision, as a person says; asked again, as in `finish`."""
+        """Roll back at a user's request. A repeated call skips the draining."""
         if self.goes_back:
             self.phase_s = DRAIN_LIMIT_S
         else:
@@ -255,7 +256,7 @@ class Course(BaseModel):
         return self.behavior.checks(self.plan.accept, is_keyed=is_keyed, is_over=is_over)
 
     def _has_earned_more(self, behavior: Sequence[Check]) -> bool:
-        """Tell whether the canary has handled some messages, and nothing speaks against it."""
+        """Return whether the canary has handled enough messages without a warning sign."""
         if not self.trial.new_messages:
             return bool(self.plan.key) and self.trial.old_messages >= NO_KEY_AFTER
         errors = (check for check in self.checks if check.measure == "errors")
@@ -288,7 +289,7 @@ class Course(BaseModel):
         self.phase, self.phase_s, self.calm_looks = phase, 0.0, 0
 
     def verdict_text(self, revision: int) -> str:
-        """Return the sentence that the history keeps."""
+        """Return the verdict as a sentence for the history."""
         messages = f"{self.trial.new_messages:,.0f} messages"
         after = f"after {span_text(self.judged_s)} and {messages}"
         match self.ruling:
@@ -305,7 +306,7 @@ class Course(BaseModel):
                 return f"Revision {revision}: {self.reason} {after}."
 
     def text(self, revision: int) -> str:
-        """Return one sentence on what goes on."""
+        """Return the rollout's current status as a sentence."""
         share = f"{self.share} % of messages" if self.sources else "all messages"
         match self.phase:
             case "starting":

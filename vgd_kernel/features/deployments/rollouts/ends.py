@@ -1,4 +1,4 @@
-"""The ends of a flow, and which node of a new revision stands for each. Pure."""
+"""Finds the terminal nodes (*ends*) of a flow, and matches them across revisions. Pure."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ class End(BaseModel):
     """A node at which messages are counted.
 
     Attributes:
-        name: What messages to people call it.
-        old: Its id in the old revision.
-        new: And in the new one; empty when it was removed.
-        waits: In the old revision, a node before it may hold messages for any length of time.
-        aggregates: A node before it combines or limits messages, so its share and its latency
+        name: Its name in messages to users.
+        old: Its ID in the old revision.
+        new: Its ID in the new revision; empty if it was removed.
+        waits: In the old revision, an upstream node may hold messages for any length of time.
+        aggregates: An upstream node combines or limits messages, so its share and its latency
             depend on how much traffic a revision gets.
     """
 
@@ -58,7 +58,7 @@ class _Graph:
         self.ends = [id for id in self.nodes if id in reached and self._is_end(id)]
 
     def after(self, is_start: Callable[[Entry], bool]) -> set[str]:
-        """Return the ids of the nodes downstream of some."""
+        """Return the IDs of the nodes downstream of those that match ``is_start``."""
         return self._after(id for id, entry in self.nodes.items() if is_start(entry))
 
     def _after(self, ids: Iterable[str]) -> set[str]:
@@ -93,9 +93,9 @@ def _waits(entry: Entry) -> bool:
 
 
 def ends_of(old: list[Entry], new: list[Entry]) -> list[End]:
-    """Return the ends of the old revision; one that only the new one has is compared with nothing.
+    """Return the old revision's ends. An end that only the new one has is not compared.
 
-    A node is found again by its id, else by its type and name, else as a new end of its type.
+    A node is matched by its ID, then by its type and name, then to a new end of its type.
     """
     before, after = _Graph(old), _Graph(new)
     twins = {id: id for id in before.ends if id in after.nodes}

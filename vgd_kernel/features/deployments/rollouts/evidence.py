@@ -1,16 +1,16 @@
-"""E-values: evidence that one revision differs from another, which may be asked at any time.
+"""E-values: anytime-valid evidence that one revision differs from another.
 
 An e-value says how much more likely the data are if there is a difference than if there is none.
-Without a difference it exceeds 1/alpha in at most alpha of all rollouts, however often one looks
-(Ville's inequality); a p-value that is looked at every second has no such bound.
+Without a difference it exceeds 1/alpha in at most alpha of all rollouts, however often it is
+checked (Ville's inequality); a p-value that is checked every second has no such bound.
 
-Events (errors, slow messages): of those in one slice of time, the new revision should have its
-share of the messages. The likelihood ratios of all slices are multiplied, for several sizes of the
-difference, and then averaged. What hits both revisions at once cancels out, and the share may
+Events (errors, slow messages): within a time slice, the new revision's share of the events should
+equal its share of the messages. The likelihood ratios of all slices are multiplied, for several
+effect sizes, and then averaged. Anything that affects both revisions cancels out, and the share may
 change between slices.
 
-Means (cost, business figures): Robbins' normal mixture over the differences of the slices, with
-the variance estimated from the data, so its bound is approximate.
+Means (cost, business metrics): Robbins' normal mixture over the differences of the slices. The
+variance is estimated from the data, so the bound is approximate.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 FACTORS = (1.6, 2.4, 4.0, 8.0, 24.0)
-"""Differences that are looked for, as multiples of the tolerated one."""
+"""The effect sizes to test, as multiples of the tolerated difference."""
 
 NO_EVIDENCE = (0.0,) * len(FACTORS)
 
 _MIXTURE = 0.25
-"""Variance of the differences of means that are looked for, in variances of one value."""
+"""The variance of the mixture over differences of means, in variances of one value."""
 
 _MOST_LOG = 69.0
-"""E-values are cut at 1e30, so that they stay numbers in JSON."""
+"""E-values are capped at 1e30, so that they stay finite in JSON."""
 
 
 class Tally(NamedTuple):
-    """Observations, summed up.
+    """The count, sum and sum of squares of a set of observations.
 
     Attributes:
         count: How many there are: messages, or values.
@@ -45,7 +45,6 @@ class Tally(NamedTuple):
     squares: float = 0.0
 
     def plus(self, other: Tally) -> Tally:
-        """Return both together."""
         return Tally(self.count + other.count, self.sum + other.sum, self.squares + other.squares)
 
     @property
@@ -110,5 +109,5 @@ def of_means(excess: float, weight: float, variance: float) -> float:
 
 
 def most_events(events: float) -> float:
-    """Return how many events may have been expected when so many were seen (99 %, Poisson)."""
+    """Return the 99 % Poisson upper bound on the expected count, given an observed count."""
     return events + 2.4 * math.sqrt(events) + 4.6

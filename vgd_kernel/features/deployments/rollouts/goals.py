@@ -1,4 +1,4 @@
-"""The fitness functions of a flow, and what each of them reads from the counts of a run."""
+"""A flow's fitness functions (*goals*), and how each is computed from a run's counters."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type
 
 Counts = Mapping[str, float]
-"""What a revision did in one slice of time; see `vgd_kernel.features.deployments.questions`."""
+"""A revision's counters for one time slice; see `vgd_kernel.features.deployments.questions`."""
 
 SLOW_SHARE = 0.05
 """Messages that may take longer than the limit of latency, which makes it a 95th percentile."""
@@ -28,13 +28,13 @@ class Goal:
     """One fitness function.
 
     Attributes:
-        id: Of its node; empty for the one that every flow has.
-        name: What sentences call it.
-        measure: See the fitness node, as for the others.
+        id: Its node's ID; empty for the default goal that every flow has.
+        name: Its name in messages.
+        measure: See the fitness node.
         limit: In the unit of the node's form; None without one.
-        tolerance: 0.25 tolerates a quarter.
-        sign: 1 when more is worse, -1 when less is.
-        expression: Language and text; values of different expressions are not compared.
+        tolerance: A fraction; 0.25 tolerates 25 %.
+        sign: 1 if more is worse, -1 if less is.
+        expression: The language and source; values of different expressions are not compared.
     """
 
     id: str = ""
@@ -52,7 +52,7 @@ class Goal:
 
     @property
     def unit(self) -> str:
-        """Of the figures that are shown."""
+        """The display unit."""
         return _UNITS.get(self.measure, "")
 
     @property
@@ -63,7 +63,7 @@ class Goal:
         return SLOW_SHARE if self.measure == "latency" else self.limit / 100
 
     def observe(self, counts: Counts) -> Tally:
-        """Return what a slice says of it; of cost, time and memory a slice is one value."""
+        """Return a slice's observations; for cost, time and memory a slice is one value."""
         messages = counts.get("messages", 0)
         match self.measure:
             case "errors":
@@ -87,7 +87,7 @@ class Goal:
                 return _one(amount / messages) if messages > 0 else Tally()
 
     def total(self, slices: Iterable[Counts]) -> Tally:
-        """Return what several slices say of it."""
+        """Return the combined observations of several slices."""
         tally = Tally()
         for counts in slices:
             tally = tally.plus(self.observe(counts))
@@ -98,7 +98,7 @@ class Goal:
         return tally.mean * (100 if self.counts_events else 1) if tally.count else None
 
     def show(self, mean: float) -> str:
-        """Return a mean as sentences say it."""
+        """Format a mean with its unit."""
         figure = mean * 100 if self.counts_events else mean
         number = f"{figure:,.0f}" if abs(figure) >= 999.5 else f"{figure:.3g}"
         return f"{number} {self.unit}".rstrip()

@@ -1,4 +1,4 @@
-"""The outcomes of all revisions: kept in memory, written to the store, and timed."""
+"""Tracks the outcome and uptime of every revision in memory, and persists them."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ class _Watch:
 
 
 class History:
-    """Knows how every revision did. All calls on one loop."""
+    """The outcomes of all revisions. Use it on one loop."""
 
     def __init__(self, table: OutcomeTable, clock: Callable[[], float]) -> None:
-        """Know nothing yet; ``clock`` gives wall-clock seconds, which only date things."""
+        """``clock`` returns wall-clock seconds, which are used only for timestamps."""
         self._table = table
         self._clock = clock
         self._outcomes: dict[str, list[Outcome]] = {}
@@ -37,7 +37,6 @@ class History:
         self._writing = asyncio.Lock()
 
     async def load(self) -> None:
-        """Read the store."""
         self._outcomes = await asyncio.to_thread(self._read)
 
     def _read(self) -> dict[str, list[Outcome]]:
@@ -45,13 +44,13 @@ class History:
         for name, number, owner, created, body in self._table.all():
             plain = Outcome(flow=name, revision=number, created=created, owner=owner)
             earlier = outcomes.setdefault(name, [])
-            if earlier:  # the server may have ended between the rollback and the note of it
+            if earlier:  # the server may have exited before it recorded a rollback
                 earlier[-1].course = None
             earlier.append(Outcome.model_validate_json(body) if body else plain)
         return outcomes
 
     def of(self, name: str) -> list[Outcome]:
-        """Return the outcomes of a deployment, oldest first; none of one that is not there."""
+        """Return a deployment's outcomes, oldest first; empty for an unknown deployment."""
         return self._outcomes.get(name, [])
 
     def newest(self) -> list[Outcome]:
@@ -59,7 +58,7 @@ class History:
         return [outcomes[-1] for outcomes in self._outcomes.values()]
 
     def append(self, outcome: Outcome) -> None:
-        """Take the outcome of a revision that is in the store now."""
+        """Add the outcome of a newly stored revision."""
         self._spend(outcome.flow)
         self._outcomes.setdefault(outcome.flow, []).append(outcome)
 
@@ -79,13 +78,13 @@ class History:
         is_healthy: bool,
         is_degraded: bool = False,
     ) -> None:
-        """Take note of how a deployment is now; the time until now counts as it was before."""
+        """Record a deployment's current status; the time until now counts as the previous one."""
         watch = self._spend(name)
         if watch.down_s and (is_up or not is_wanted):
             if is_up:  # a flow that is stopped instead has not recovered
                 self.of(name)[-1].recover(self._clock(), watch.down_s)
             watch.down_s = 0.0
-        # the way from a start to the first message is no outage
+        # startup time is not an outage
         watch.counts = is_wanted and (watch.counts or is_up or is_degraded or has_failed)
         watch.is_up, watch.is_degraded, watch.is_healthy = is_up, is_degraded, is_healthy
 
@@ -117,7 +116,7 @@ class History:
         return watch
 
     def touch(self, outcome: Outcome) -> None:
-        """Have an outcome written at the next `write_all`."""
+        """Mark an outcome for the next `write_all`."""
         self._unwritten[outcome.flow, outcome.revision] = outcome
 
     async def write(self, outcomes: Iterable[Outcome]) -> None:

@@ -1,8 +1,8 @@
-"""The judge: is a revision worse than the one before, or than its limits? No I/O, no clock.
+"""Decides whether a revision is worse than its predecessor or its limits. No I/O, no clock.
 
-A check is *worse* when its e-value passes the number of checks over `ALPHA`. It is *passed* only
-when there was enough traffic to have seen a clear difference; until then the answer is *too little
-traffic*, and *no data* when messages came but none gave a value.
+A check is *worse* when its e-value exceeds the number of checks divided by `ALPHA`. It is *passed*
+only when there was enough traffic to detect a clear difference. Until then the verdict is *too
+little traffic*, or *no data* if messages arrived but none produced a value.
 """
 
 from __future__ import annotations
@@ -25,38 +25,38 @@ from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
 from vgd_kernel.features.deployments.rollouts.measures import always_fails
 
 ALPHA = 0.01
-"""Share of rollouts without a difference that may be rolled back."""
+"""The false positive rate: the share of rollouts without a difference that may be rolled back."""
 
 LEAST_EVENTS = 5
-"""Fewer errors than these undo no revision, however clean the old one was."""
+"""Fewer errors never cause a rollback, however clean the old revision was."""
 
 LEAST_VALUES = 10
-"""A variance of fewer values is a guess."""
+"""The variance of fewer values is unreliable."""
 
 CLEAR_FACTOR, CLEAR_RATE = 3.0, 0.01
-"""A revision passes when both three times the events and 1 % of the messages are not plausible
-any more, whichever is more: with no errors at all that takes 460 messages."""
+"""A revision passes once the larger of three times the old rate and 1 % of the messages is
+implausible. With no errors at all, that takes 460 messages."""
 
 LEAST_CPU_MS = 0.1
 """Handlers that run less often find colder caches; smaller differences come from that."""
 
 MOST_SWING = 4.0
-"""In place there is nothing to tell a bad revision from a bad time, so it may be as bad as the old
-one was at its worst; but an outage in the time before must not excuse everything."""
+"""In place, a bad revision cannot be distinguished from a bad period, so it may be as bad as the
+old one was at its worst. The cap keeps an earlier outage from excusing everything."""
 
 LUCK, LUCK_LASTS_S = 1.4, 20.0
-"""A worker has bad moments of its own, which much traffic proves as surely as a bad revision. So a
-moderate difference has to last: beyond the tolerance it must be e**`LUCK` (4) times at first,
-and that exponent falls with the root of the time."""
+"""A worker has slow periods, which heavy traffic proves as surely as a bad revision. So a moderate
+difference must persist: beyond the tolerance it must be a factor of e**`LUCK` (4) at first, and
+that exponent falls with the square root of the time."""
 
 _CERTAIN = 1e12
-"""A limit is compared like a revision of which so many messages were seen."""
+"""A limit is treated as a revision with this many observed messages."""
 
 Verdict = Literal["worse", "better", "passed", "too little traffic", "no data"]
 
 
 class Check(BaseModel):
-    """What one fitness function says; ``old`` and ``new`` are in ``unit``, None when unknown."""
+    """The result of one fitness function; ``old`` and ``new`` are in ``unit``, None if unknown."""
 
     name: str
     measure: str
@@ -69,17 +69,17 @@ class Check(BaseModel):
 
 
 class Comparison(BaseModel):
-    """Two revisions by one goal, slice by slice.
+    """The running comparison of two revisions for one goal.
 
     Attributes:
-        old: All that was seen of the one.
-        new: And of the other.
-        more: Log likelihood ratios that the new one has more events.
-        fewer: And that it has fewer.
-        difference: Weighted sum of the differences of the means.
-        weight: Sum of these weights.
-        unpaired: Of the old and the new one, the slices since both last had messages. With little
-            traffic a slice has messages of only one, which alone compares nothing.
+        old: All observations of the old revision.
+        new: All observations of the new revision.
+        more: The log likelihood ratios that the new one has more events.
+        fewer: The log likelihood ratios that it has fewer.
+        difference: The weighted sum of the differences of the means.
+        weight: The sum of those weights.
+        unpaired: The old and new observations since both last had messages. With little traffic, a
+            slice has messages of only one revision and cannot be compared alone.
     """
 
     old: Tally = Tally()
@@ -91,7 +91,7 @@ class Comparison(BaseModel):
     unpaired: tuple[Tally, Tally] = (Tally(), Tally())
 
     def add(self, goal: Goal, old: Tally, new: Tally, tolerance: float) -> Comparison:
-        """Take one more slice, and return itself."""
+        """Add a time slice, and return ``self``."""
         self.old, self.new = self.old.plus(old), self.new.plus(new)
         old, new = self.unpaired = self.unpaired[0].plus(old), self.unpaired[1].plus(new)
         if old.count <= 0 or new.count <= 0:
@@ -141,18 +141,18 @@ class Comparison(BaseModel):
 
 
 class Trial(BaseModel):
-    """All that is known of a new revision.
+    """The accumulated evidence on a new revision.
 
     Attributes:
-        before: By goal, the old revision in the time before the rollout.
-        swings: By goal, how many times its mean the old revision had in its worst slice of that.
-        comparisons: By goal, both since then.
-        strangers: Goals whose values the old revision does not have, or computes otherwise.
-        messages_before: Messages that the old revision had before the rollout.
-        old_messages: And since.
-        new_messages: Those of the new one.
-        judged_s: For how long it has had them.
-        failures: By goal, why its expression fails in the new revision.
+        before: The old revision's observations before the rollout, by goal.
+        swings: The ratio of its worst slice to its mean in that time, by goal.
+        comparisons: The comparison of both revisions since then, by goal.
+        strangers: The goals that the old revision lacks or computes differently.
+        messages_before: The old revision's messages before the rollout.
+        old_messages: Its messages since then.
+        new_messages: The new revision's messages.
+        judged_s: The time over which they were counted.
+        failures: Why a goal's expression fails in the new revision, by goal.
     """
 
     before: dict[str, Tally] = Field(default_factory=dict)
@@ -172,7 +172,7 @@ class Trial(BaseModel):
         strangers = {
             goal.id
             for goal in goals
-            if goal.measure == "memory"  # what has run for longer has gathered more
+            if goal.measure == "memory"  # a longer-running revision has accumulated more
             or (goal.measure == "value" and (goal.id, goal.expression) not in known)
         }
         return cls(
@@ -183,7 +183,7 @@ class Trial(BaseModel):
         )
 
     def add(self, goals: Sequence[Goal], old: Counts | None, new: Counts, seconds: float) -> None:
-        """Take one slice; without ``old`` the new revision is compared with the time before."""
+        """Add a time slice. Without ``old``, the baseline is the time before the rollout."""
         self.judged_s += seconds
         self.new_messages += new.get("messages", 0)
         self.old_messages += (old or {}).get("messages", 0)
@@ -200,7 +200,7 @@ class Trial(BaseModel):
                 comparison.add(goal, beside, goal.observe(new), goal.tolerance)
 
     def checks(self, goals: Sequence[Goal], *, is_keyed: bool, is_over: bool) -> list[Check]:
-        """Return what each goal says now.
+        """Return the current check for each goal.
 
         Args:
             goals: Those of the new revision.
@@ -239,7 +239,7 @@ class Trial(BaseModel):
         return _check(goal, "too little traffic", old, new, worse, text)
 
     def _without_values(self, goal: Goal, old: Tally, threshold: float) -> Check:
-        """Return the check of a goal that has nothing; worse when values were to be expected."""
+        """Return the check of a goal without values; *worse* if values were expected."""
         if goal.measure != "value" or not self.new_messages:
             return _check(goal, "too little traffic", old, Tally(), 0.0, "no messages yet")
         failure = self.failures.get(goal.id)
@@ -257,7 +257,7 @@ class Trial(BaseModel):
         return goal.counts_events and more.mean < (1 + goal.tolerance) * luck * fewer.mean
 
     def _has_moved(self, goal: Goal, old: Tally, new: Tally) -> bool:
-        """Tell whether a difference came with the keys: both together are as they were before."""
+        """Return whether the keys explain a difference: the combined mean is unchanged."""
         before = self.before.get(goal.id, Tally())
         if before.count < LEAST_VALUES or not old.count:
             return False
@@ -278,7 +278,7 @@ def over_limit(goal: Goal, tally: Tally) -> float:
 def health(
     goals: Sequence[Goal], past: Sequence[Counts], failures: Mapping[str, str]
 ) -> list[Check]:
-    """Return what the goals with a limit say of the last slices of a running flow."""
+    """Check the last slices of a running flow against its goals' limits."""
     checks = []
     has_messages = any(counts.get("messages") for counts in past)
     for goal in goals:

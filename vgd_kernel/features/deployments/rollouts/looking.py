@@ -1,4 +1,4 @@
-"""What a rollout is shown of its deployment: the copies and a reading, as one `Look`. Pure."""
+"""Builds a rollout's `Look` from the deployment's replicas and their metrics. Pure."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from vgd_kernel.features.deployments.rollouts.readings import Reading
 from vgd_kernel.features.deployments.shifting import SLOTS, Split
 
 LOSSES_IN_PLACE = 2
-"""Workers that may die under a revision before it is blamed; a canary is given up at the first."""
+"""Lost workers before a revision is blamed; a canary is abandoned after the first."""
 
 
 def split_of(course: Course | None, revision: int) -> Split | None:
-    """Return how the messages are to be divided now; None when there is no canary."""
+    """Return the current traffic split; None without a canary."""
     if course is None or not course.sources or course.phase == "over":
         return None
     return Split(
@@ -41,7 +41,7 @@ def left_out(copy: Copy) -> dict[str, str]:
 
 
 def look_at(item: Item, course: Course, reading: Reading, passed_s: float) -> Look:
-    """Return how a deployment is."""
+    """Return the current observation of a deployment."""
     copies, split = list(item.wanted()), split_of(course, item.revision)
     # on the way back only the canary matters: the other copies are the ones that stay
     on_trial = [

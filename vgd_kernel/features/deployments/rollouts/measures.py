@@ -36,10 +36,10 @@ def score(
     """Return the score that one rate is more than ``factor`` times another.
 
     Args:
-        more: Events and messages of the one.
-        fewer: And of the other.
-        factor: What is tolerated.
-        variance: Of the events, as a multiple of their number, where that is known to be large.
+        more: The events and messages of the higher rate.
+        fewer: The events and messages of the lower rate.
+        factor: The tolerated ratio.
+        variance: The events' variance as a multiple of their count, if it is known to be large.
 
     >>> score((10, 10), (0, 90), 1.1) > 20, score((11, 100), (90, 900), 1.1)
     (True, 0.0)
@@ -70,7 +70,7 @@ class Rate(BaseModel):
     message_squares: float = 0.0
 
     def add(self, messages: float, events: float) -> None:
-        """Take one slice."""
+        """Add a time slice."""
         self.messages += messages
         self.events += events
         self.slices += bool(messages or events)
@@ -94,13 +94,13 @@ class Rate(BaseModel):
 
 
 class Share(BaseModel):
-    """How often something happens to a message: it reaches an end, or gets a class of status.
+    """The rate at which messages reach an end, or get a class of HTTP status.
 
     Attributes:
         before: The old revision before the rollout.
-        swing: How many times its mean, or a fraction of it, its most unusual slice had then.
-        old: The old revision since.
-        new: The new one.
+        swing: The factor by which its most unusual slice then differed from its mean.
+        old: The old revision since then.
+        new: The new revision.
         expected: The events that the new one would have had at the old one's rate in each slice.
     """
 
@@ -123,7 +123,7 @@ class Times(BaseModel):
     untimed: float = 0.0
 
     def add(self, buckets: Mapping[int, float], untimed: float = 0.0) -> None:
-        """Take one slice."""
+        """Add a time slice."""
         self.untimed += untimed
         for bucket, count in buckets.items():
             self.buckets[bucket] = self.buckets.get(bucket, 0.0) + count

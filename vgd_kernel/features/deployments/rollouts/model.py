@@ -1,4 +1,4 @@
-"""How a new revision takes the place of the one that runs."""
+"""The rollout strategies, and the plan that configures a rollout."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from vgd_kernel.model.times import Seconds, format_duration
 Strategy = Literal["at-once", "judged", "canary", "ab", "waves"]
 
 Aspect = Literal["status", "outputs", "latency"]
-"""What every rollout compares besides errors: HTTP statuses, the share of the messages that reaches
-each end of the flow, and how long they take."""
+"""The behavior that every rollout compares besides errors: HTTP statuses, the share of messages
+that reaches each end of the flow, and their latency."""
 
 STRATEGIES: Mapping[Strategy, str] = {
     "at-once": "replace the running revision",
@@ -27,7 +27,7 @@ STRATEGIES: Mapping[Strategy, str] = {
 }
 
 LONGEST_S = 30 * 86_400
-"""A rollout that is to take longer is a slip of the keyboard."""
+"""A longer duration is assumed to be a typo."""
 
 _DEFAULTS: Mapping[str, Mapping[str, Any]] = {
     "judged": {"duration_s": 120.0},
@@ -37,15 +37,15 @@ _DEFAULTS: Mapping[str, Mapping[str, Any]] = {
 }
 
 Rollout = Strategy | Mapping[str, Any]
-"""A `RolloutPlan` as a person writes it: the strategy alone, or the fields."""
+"""A `RolloutPlan` as a user writes it: the strategy alone, or the fields."""
 
 DEFAULT_ROLLOUT = cast("Rollout", b"at-once".decode())
-"""The default of ``rollout`` arguments: waves on a group of devices, else at once. It equals the
-published default, and is a separate object so that ``is`` tells it from an explicit choice."""
+"""The default of ``rollout`` arguments: waves on a group of devices, otherwise ``at-once``. It
+equals the published default, but ``is`` distinguishes it from an explicit choice."""
 
 
 class RolloutPlan(BaseModel):
-    """What a person asks of a rollout.
+    """The strategy and settings of a rollout.
 
     Attributes:
         strategy: See `STRATEGIES`.
@@ -104,7 +104,7 @@ class RolloutPlan(BaseModel):
 
 
 def span_text(seconds: float) -> str:
-    """Return a time as the sentences about rollouts say it.
+    """Format a duration for messages about rollouts.
 
     >>> span_text(2.345), span_text(45.6), span_text(290), span_text(36_000)
     ('2.3 s', '46 s', '5 min', '10.0 h')

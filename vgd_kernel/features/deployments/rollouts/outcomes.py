@@ -1,10 +1,10 @@
-"""How each revision did, and the figures that follow from it. No I/O, no clock.
+"""The outcome of each revision, and the DORA metrics derived from them. No I/O, no clock.
 
-The figures are those of DORA. A *deployment* is a revision that is no rollback; it has *failed*
-when it could not run or was rolled back. An *incident* is a time in which a flow that had run did
-not, or the life of a failed revision; MTTR is their mean length. *Availability* is the share of the
-watched time in which every partition had a running replica that was not degraded. Time in which a
-flow is stopped, or no server watches, does not count.
+A *deployment* is a revision that is not a rollback; it has *failed* if it could not run or was
+rolled back. An *incident* is an outage of a flow that had been running, or the life of a failed
+revision; MTTR is their mean length. *Availability* is the share of the monitored time in which
+every partition had a running replica that was not degraded. Time does not count while a flow is
+stopped or no server is monitoring it.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ from vgd_kernel.features.deployments.rollouts.wave_course import WaveCourse
 DAY_S = 86_400
 
 MOST_DAYS = 400
-"""Days that a revision keeps its times for; as long as the time series are kept."""
+"""The days of uptime data that a revision retains, the same as for time series."""
 
 MOST_INCIDENTS = 1000
-"""Of one revision; the oldest are forgotten."""
+"""The limit per revision; the oldest are dropped."""
 
 
 class Day(BaseModel):
@@ -41,23 +41,23 @@ class Day(BaseModel):
 
 
 class Outcome(BaseModel):
-    """What the history knows of one revision.
+    """The history record of one revision.
 
     Attributes:
-        flow: Name of the deployment.
-        revision: Its number.
+        flow: The deployment's name.
+        revision: The revision's number.
         created: Seconds since the epoch.
-        owner: Who deployed it.
-        strategy: How.
-        verdict: How it did.
-        text: Why, for people.
-        ended: When the verdict fell; None while there is none.
-        checks: What the fitness functions said last.
-        restores: The revision that it puts back; None when it is no rollback.
-        stage: What it was promoted to; empty when it was not.
-        promoted_from: Deployment and revision that it came from, as ``plant@3``.
-        days: Its times, by the number of the day.
-        incidents: When each ended, and how many seconds it took.
+        owner: The user who deployed it.
+        strategy: Its rollout strategy.
+        verdict: The result of its rollout.
+        text: The explanation for users.
+        ended: The time of the verdict; None until then.
+        checks: The last results of the fitness functions.
+        restores: The revision that it restores; None if it is not a rollback.
+        stage: The stage that it was promoted to, if any.
+        promoted_from: The deployment and revision that it came from, as ``plant@3``.
+        days: Its uptime data, by day number.
+        incidents: The end time and the duration in seconds of each incident.
         course: Its rollout, while that is in progress.
     """
 
@@ -84,7 +84,7 @@ class Outcome(BaseModel):
 
     @property
     def watched_s(self) -> float:
-        """For how long it was the newest revision and was to run."""
+        """How long it was the newest revision and was supposed to run."""
         return sum(day.watched_s for day in self.days.values())
 
     def spend(
@@ -96,7 +96,7 @@ class Outcome(BaseModel):
         is_healthy: bool,
         is_degraded: bool = False,
     ) -> None:
-        """Count time in which it was to run."""
+        """Add time during which it was supposed to run."""
         day = self.days.setdefault(int(now // DAY_S), Day())
         day.watched_s += seconds
         day.down_s += 0.0 if is_up else seconds
@@ -125,14 +125,14 @@ def _rest(part_s: float, whole_s: float) -> float | None:
 
 
 def figures(outcomes: Iterable[Outcome], now: float, days: float) -> dict[str, Any]:
-    """Return the figures of the last days; None for one that has nothing to rest on."""
+    """Return the metrics of the last ``days``; a metric without data is None."""
     listed = list(outcomes)
     since = now - days * DAY_S
     changes = [o for o in listed if o.created >= since and o.restores is None]
     failed = sum(outcome.has_failed for outcome in changes)
     repairs = [seconds for o in listed for ended, seconds in o.incidents if ended >= since]
     times = [day for o in listed for number, day in o.days.items() if number >= since // DAY_S]
-    # a flow of yesterday is not deployed once a month
+    # a new flow's frequency is based on its age, not on the full period
     age_days = (now - min((outcome.created for outcome in listed), default=now)) / DAY_S
     watched_s = sum(day.watched_s for day in times)
     return {

@@ -1,4 +1,4 @@
-"""Asks the copies of one deployment what they have done, and keeps the last minutes of that."""
+"""Polls the counters of a deployment's replicas, and retains the last minutes of them."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.controller import Controller
 
 PAST_S = 600.0
-"""Health is judged over this time, and a revision that is switched in place compared with it."""
+"""The window for health checks, and for the baseline of a revision that is switched in place."""
 
 ANSWER_LIMIT_S = 3.0
-"""A copy that takes longer is asked again at the next look; its counts are not lost."""
+"""A slower replica is asked again at the next poll; its counts are not lost."""
 
 Json = dict[str, Any]
 
@@ -35,15 +35,15 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """What the copies answered at one look.
+    """The replicas' responses to one poll.
 
     Attributes:
-        stable: What the copies with the sources did since the last look; None when any copy did
-            not answer.
-        canary: Likewise of the canary.
-        shifts: Where the slots of each shift are; None when a copy that has some did not answer.
+        stable: The counts since the last poll of the replicas with the sources; None if any replica
+            did not respond.
+        canary: The same for the canary.
+        shifts: The slots of each shift node; None if a replica with one did not respond.
         failures: Why fitness expressions of the newest revision fail, by node.
-        is_drained: No running copy of the canary holds a message.
+        is_drained: No running replica of the canary holds a message.
     """
 
     stable: Counts | None = None
@@ -54,10 +54,10 @@ class Reading:
 
 
 class Readings:
-    """Turns the counters of a deployment's copies into slices of time.
+    """Converts the cumulative counters of a deployment's replicas into time slices.
 
     Attributes:
-        failures: Of the last reading.
+        failures: The expression failures in the last reading.
     """
 
     def __init__(self, controller: Controller) -> None:
@@ -80,9 +80,9 @@ class Readings:
         *,
         is_routine: bool = False,
     ) -> Reading:
-        """Ask all copies; with ``ends``, have them time the messages that arrive at these.
+        """Poll all replicas; with ``ends``, also have them measure the latency to those nodes.
 
-        For a routine check, the last report of a metered device will do.
+        A routine check accepts the last report of a metered device.
         """
         async with self._lock:
             item = self._controller.machine.items.get(known.row.name)
@@ -102,7 +102,7 @@ class Readings:
         *,
         is_routine: bool = False,
     ) -> dict[str, Json]:
-        """Return the answers of some copies, by id; their counts begin at their last update."""
+        """Return the replicas' responses by ID; their counts start at their last update."""
         args = {"crossed": list(crossed), "memory": _needs_memory(goals)}
         for copy in () if is_routine else copies:
             link = self._controller.links.get(copy.address)
@@ -163,7 +163,7 @@ class Readings:
         return Reading(stable, canary, shifts, self.failures, is_drained)
 
     def _slice(self, copies: Sequence[Copy], answers: dict[str, Json], has_memory: bool) -> Counts:
-        """Return what copies did since the last look; each counts from 0 in a new epoch."""
+        """Return the replicas' counts since the last poll; a new epoch counts from 0."""
         counts: Counter[str] = Counter()
         for copy in copies:
             answer = answers[copy.id]
@@ -171,7 +171,7 @@ class Readings:
             if epoch == copy.epoch:
                 counts.update(answer["counts"])
                 counts.subtract(before)
-            elif answer["counted_s"] <= PAST_S:  # else it ran long before this server came
+            elif answer["counted_s"] <= PAST_S:  # otherwise it long predates this server
                 counts.update(answer["counts"])
             counts.update(answer.get("samples", {}))
             counts["bytes"] += answer["bytes"]

@@ -1,8 +1,8 @@
-"""Drives rollouts: adds revisions, shows each `Course` how things are, and does what it says.
+"""The rollout service: adds revisions, steps each `Course`, and applies its decisions.
 
-What a course has decided is written to the store before the copies are told, and the copies are
-arranged from the course alone. So a server that starts goes on where the one before has ended.
-Between rollouts it keeps watching whether deployments are up and within their limits.
+A decision is written to the store before it is sent to the replicas, and the replicas are arranged
+from the stored state alone. So a restarted server resumes where the previous one stopped. Between
+rollouts, the service monitors whether deployments are up and within their limits.
 """
 
 from __future__ import annotations
@@ -56,39 +56,39 @@ BASELINE_S = 2.0
 """The latency of a revision that is about to be replaced in place is measured this long."""
 
 LONGEST_STEP_S = 5.0
-"""Of a longer pause between two looks only so much counts: nobody was judging."""
+"""A longer gap between two observations counts only this much, because nothing was evaluated."""
 
 TIMER_SLACK_S = 0.02
 """A timer may fire this much too early."""
 
 WRITE_COURSE_EVERY_S = 10.0
-"""So much of a rollout's evidence may be lost with a server; no decision is."""
+"""A server crash may lose this much of a rollout's evidence, but never a decision."""
 
 WRITE_TIMES_EVERY_S = 300.0
-"""And so much of the time that deployments were up."""
+"""A server crash may lose this much uptime data."""
 
 logger = logging.getLogger(__name__)
 
 
 HEALTH_EVERY_S = 10.0
-"""How often a flow with fitness nodes is asked."""
+"""The polling interval for a flow with fitness nodes."""
 
 PLAIN_EVERY_S = 20.0
-"""And one without: only so that a later rollout has something to compare with."""
+"""The polling interval for other flows, only to give a later rollout a baseline."""
 
 
 @dataclass(slots=True)
 class Followed:
-    """What is known of a deployment while this server runs.
+    """The in-memory monitoring state of one deployment.
 
     Attributes:
-        readings: Its last minutes.
-        goals: The fitness functions of its revision ``goals_of``.
-        goals_of: See there.
-        checks: What they said last of its health.
-        looked_s: When it was last asked, in monotonic seconds.
-        is_busy: It is being asked.
-        lock: Held while it is changed.
+        readings: Its recent metrics.
+        goals: Its fitness functions.
+        goals_of: The revision that ``goals`` came from.
+        checks: The results of the last health check.
+        looked_s: The time of the last poll, in monotonic seconds.
+        is_busy: A poll is in progress.
+        lock: Held while the deployment is changed.
     """
 
     readings: Readings
@@ -101,12 +101,12 @@ class Followed:
 
 
 class Rollouts:
-    """Adds the revisions of deployments, and sees each rollout to its end.
+    """Adds revisions to deployments, and drives each rollout to completion.
 
     Attributes:
-        arrange: Reads a deployment from the store again and tells the controller.
-        show: Tells those who watch a deployment how it is.
-        server_faults: Returns the faults of a deployment that no worker knows of: a taken URL.
+        arrange: Reloads a deployment from the store and posts it to the controller.
+        show: Sends a deployment's status to its watchers.
+        server_faults: Returns a deployment's server-side faults, such as a URL conflict.
     """
 
     arrange: Callable[[str], Awaitable[object]]
@@ -140,14 +140,14 @@ class Rollouts:
 
     def rollout(self, name: str) -> dict[str, Any] | None:
         """Return the rollout in progress as JSON; None when there is none."""
-        # one that goes back is over only when the copies were told of the revision after it
+        # a rollback is over only once the revision after it was sent to the replicas
         for outcome in self._history.of(name)[-2:]:
             if outcome.course is not None:
                 return outcome.course.to_json(outcome.revision)
         return None
 
     def verdict(self, name: str) -> str:
-        """Return how the last change of a deployment ended, as a sentence; empty: not judged."""
+        """Return the verdict on a deployment's last change; empty if it was not evaluated."""
         changes = (each for each in reversed(self._history.of(name)[-2:]) if each.restores is None)
         return next((outcome.text for outcome in changes), "")
 
@@ -157,7 +157,7 @@ class Rollouts:
         return last_good(outcomes) if outcomes else None
 
     def history(self, name: str, days: float = 30.0) -> dict[str, Any]:
-        """Return how each revision of a deployment did, and its figures of the last days.
+        """Return the outcome of each revision of a deployment, and its recent metrics.
 
         Raises:
             UnknownDeploymentError: There is none.
@@ -170,7 +170,7 @@ class Rollouts:
         return self._history.overview(days)
 
     def health(self, name: str) -> dict[str, Any]:
-        """Return what the fitness functions of a deployment say of its last minutes."""
+        """Return a deployment's recent health according to its fitness functions."""
         checks = self._followed[name].checks if name in self._followed else []
         broken = [check.text for check in checks if check.verdict == "worse"]
         unsure = [check.text for check in checks if check.verdict not in ("worse", "passed")]
@@ -182,7 +182,7 @@ class Rollouts:
         }
 
     def notice(self, name: str) -> None:
-        """Take note of how a deployment is; to be called whenever that may have changed."""
+        """Record a deployment's status. Call it whenever that may have changed."""
         item, outcome = self._controller.machine.items.get(name), self.outcome(name)
         if item is None or outcome is None or name not in self._catalogue:
             return
@@ -216,7 +216,7 @@ class Rollouts:
         is_ready = partitions <= {partition_of(copy.id) for copy in running if not copy.faults}
         if self.server_faults(name):
             is_ready = has_no_failure = False
-        # while sources are starting, it stays as it was: a new revision is no outage
+        # while sources are starting, the status is unchanged: a new revision is not an outage
         is_up = is_ready or (has_no_failure and self._history.is_up(name))
         if not is_running:
             followed.checks = []
@@ -250,7 +250,7 @@ class Rollouts:
         )
 
     async def _examine(self, outcome: Outcome) -> None:
-        """Judge the health of a deployment, and write into its log when that changes."""
+        """Check a deployment's health, and log when it changes."""
         name = outcome.flow
         followed = self._follow(name)
         followed.looked_s = time.monotonic()
@@ -272,14 +272,14 @@ class Rollouts:
             journal.note(text, level=level)
 
     async def load(self) -> None:
-        """Take up the rollouts of before; to be called before the catalogue is read."""
+        """Resume the stored rollouts. Call it before the catalog is loaded."""
         await self._history.load()
         self._resumed = {outcome.flow for outcome in self._history.newest() if outcome.course}
         for outcome in self._history.newest():
             self._divide(outcome)
 
     async def run(self) -> None:
-        """Look at the deployments until cancelled."""
+        """Monitor deployments and step their rollouts, until canceled."""
         tasks, written_s = TaskSet("rollouts"), time.monotonic()
         try:
             while True:
@@ -297,24 +297,20 @@ class Rollouts:
             await tasks.close()
 
     async def write(self) -> None:
-        """Write what is only known here."""
+        """Persist the unsaved history."""
         try:
             await self._history.write_all()
         except sqlite3.Error as error:
             logger.warning("Saving the deployment history was postponed: %s", error)
 
-    # -- what people ask -----------------------------------------------------------------------
+    # -- user requests -------------------------------------------------------------------------
 
     def changing(self, name: str) -> asyncio.Lock:
         """Return the lock that is held while a deployment is changed."""
         return self._follow(name).lock
 
     def refuse_during(self, name: str) -> None:
-        """Refuse a change while a rollout is in progress.
-
-        Raises:
-            DeploymentStateError: One is.
-        """
+        """Raise `DeploymentStateError` if a rollout is in progress."""
         if rollout := self.rollout(name):
             raise DeploymentStateError(
                 f'"{name}" has a rollout in progress. {rollout["text"]} End it first with `vgd '
@@ -322,12 +318,12 @@ class Rollouts:
             )
 
     async def add(self, draft: Revision, plan: RolloutPlan | None, **facts: Any) -> None:
-        """Write a new revision with its rollout; the caller holds the lock and arranges the copies.
+        """Store a new revision with its rollout. The caller holds the lock and places replicas.
 
         Args:
-            draft: The revision; its number and time are given here.
-            plan: How it is to take over; None: in waves on a group of devices, else at once.
-            facts: Further fields of its `Outcome`.
+            draft: The revision; its number and time are assigned here.
+            plan: The rollout plan; None for waves on a group of devices, otherwise ``at-once``.
+            facts: Additional fields of its `Outcome`.
         """
         name, before = draft.deployment, self.outcome(draft.deployment)
         plan = await self._plan_for(draft, plan)
@@ -403,7 +399,7 @@ class Rollouts:
         self._note(name, f"New values for {listed(devices)}, in both revisions of the rollout.")
 
     def _has_devices(self, name: str) -> bool:
-        """Tell whether devices of a group run a deployment, be it offline."""
+        """Return whether any device of a group runs a deployment, even an offline one."""
         item = self._controller.machine.items.get(name)
         instances = (copy for copy in (item.wanted() if item else ()) if copy.device)
         return any(copy.is_placed or copy.phase in ("missing", "settling") for copy in instances)
@@ -428,7 +424,7 @@ class Rollouts:
         return plan
 
     async def roll_back(self, old: Revision, owner: str, reason: str) -> None:
-        """Go back to a revision, and count the one that is left as failed; as in `add`.
+        """Roll back to a revision, and count the replaced one as failed. Locking is as in `add`.
 
         Raises:
             DeploymentStateError: A rollout is in progress that began from another revision.
@@ -469,16 +465,16 @@ class Rollouts:
         self._followed.pop(name, None)
         self._resumed.discard(name)
 
-    # -- the course ----------------------------------------------------------------------------
+    # -- stepping a rollout --------------------------------------------------------------------
 
     async def _begin(self, new: Revision, plan: RolloutPlan) -> Course:
-        """Return the course of a revision that is about to be added."""
+        """Create the rollout state for a revision that is about to be added."""
         name = new.deployment
         known, item = self._catalogue.get(name), self._controller.machine.items.get(name)
         copies = list(item.wanted()) if item is not None else []
-        # the newest revision may have been refused, and an older one have gone on
+        # the newest revision may have been refused, leaving an older one running
         base = min((c.runs for c in copies if c.phase == "running"), default=known.row.revision)
-        if plan.strategy == "waves":  # what most devices have; a straggler sets nobody back
+        if plan.strategy == "waves":  # use the majority's revision, not a straggler's
             votes = Counter(c.startable(c.ordered) for c in copies if c.device and c.is_placed)
             base = max(sorted(votes, reverse=True), key=votes.__getitem__, default=base)
         old = await asyncio.to_thread(self._store[DeploymentTable].revision, name, base)
@@ -548,14 +544,14 @@ class Rollouts:
             await self._decide(outcome, lambda course: None)
             return
         if any(copy.progress and copy.address for copy in item.wanted()):
-            passed_s = 0.0  # a build has its own limits, and a slow link is no bad revision
+            passed_s = 0.0  # a build has its own timeout, and a slow link is not a failure
         goals = await self._goals(name, outcome.revision)
         if isinstance(course, WaveCourse):
             await self._step_waves(outcome, course, item, passed_s)
             return
         reading = await followed.readings.read(known, goals, course.timed_ends)
         if name in self._resumed and reading.stable is not None:
-            self._resumed.remove(name)  # the server before may have counted some of this
+            self._resumed.remove(name)  # the previous server may have counted some of this
             reading = replace(reading, stable=None, canary=None)
         look = look_at(item, course, reading, passed_s)
         await self._decide(outcome, lambda course: course.step(look, goals))
@@ -579,7 +575,7 @@ class Rollouts:
         await self._commit(outcome, before, course)
 
     async def _decide(self, outcome: Outcome, change: Callable[[Course], None]) -> None:
-        """Change a course, write it down, and then bring the deployment in line with it."""
+        """Change a rollout's state, persist it, and then reconcile the deployment with it."""
         before = outcome.course
         assert before is not None, f"{outcome.flow}: a rollout is in progress"
         course = before.model_copy(deep=True)
@@ -624,7 +620,7 @@ class Rollouts:
             self._note(outcome.flow, course.text(outcome.revision), level)
 
     async def _conclude(self, outcome: Outcome, course: Course, *, is_stopped: bool) -> None:
-        """End a rollout: the revision that stays is the newest, and there is no canary."""
+        """Complete a rollout: make the surviving revision the newest, and remove the canary."""
         name = outcome.flow
         item = self._controller.machine.items.get(name)
         canaries = [
@@ -659,7 +655,7 @@ class Rollouts:
         await self.add(draft, RolloutPlan(), restores=old.number, text=text)
 
     def _divide(self, outcome: Outcome) -> None:
-        """Tell the catalogue whether a deployment has a canary or waves."""
+        """Update the catalog with a deployment's canary split or wave staging."""
         if staging := staging_of(outcome.course):
             self._catalogue.stagings[outcome.flow] = staging
         else:

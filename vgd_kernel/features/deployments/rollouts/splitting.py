@@ -1,4 +1,4 @@
-"""Whether two revisions of a flow can run side by side, and why not. Pure."""
+"""Decides whether two revisions of a flow can run side by side, and explains why not. Pure."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ _NO_SOURCES = LISTENERS | {"comment", "link in", "tool"}
 """Nodes without an input whose messages come from inside the flow, if they have any."""
 
 _CONVERSING = frozenset({"ask a person", "chat in", "langgraph", "offer"})
-"""What these nodes have open lives in one copy, and would end with the canary."""
+"""These nodes' open conversations live in one replica, and would be lost with the canary."""
 
 _REMEMBERING = frozenset({"agent", "batch", "chat", "delay", "join", "rbe", "sort", "trigger"})
 
 _OWN_CONTEXT = re.compile(r"\b(?:context|state)\s*(?:\.\s*\w|\[)")
-"""In the code of a function or python node."""
+"""Matches the use of node state in the code of a function or python node."""
 
 STATE_STAYS = (
     "State does not move with a key: the canary starts with a copy of the contexts, and its "
@@ -39,12 +39,12 @@ STATE_STAYS = (
 
 @dataclass(frozen=True, slots=True)
 class Splitting:
-    """How a rollout divides the messages.
+    """The way that a rollout splits traffic.
 
     Attributes:
-        sources: Ids of the nodes behind which it does; none when the flow cannot be split.
-        key: Property of ``msg`` that decides; empty: messages go in turn.
-        note: Why it cannot be split, or what splitting costs.
+        sources: The IDs of the nodes after which it is split; empty if the flow cannot be split.
+        key: The ``msg`` property that selects the revision; empty for round-robin.
+        note: Why it cannot be split, or a caveat of splitting it.
     """
 
     sources: tuple[str, ...] = ()
@@ -55,14 +55,14 @@ class Splitting:
 def splitting(
     old: Revision, new: Revision, key: str, registry: Registry, pinned: Collection[str] = ()
 ) -> Splitting:
-    """Return how messages can be divided between two revisions.
+    """Return how traffic can be split between two revisions.
 
     Args:
-        old: The one that runs.
+        old: The running revision.
         new: The canary.
-        key: What the person named; empty: the partition key of the flow counts.
+        key: The key that the user specified; empty for the flow's partition key.
         registry: The node types.
-        pinned: Names of the partitions that belong to one machine, whose hardware they may drive.
+        pinned: The partitions that are tied to one machine, whose hardware they may drive.
     """
     before, after = cut(old.flow, old.placement), cut(new.flow, new.placement)
     keys = {part.placement.partition_key for part in after.partitions} - {""}
@@ -149,7 +149,7 @@ def _unlike_sources(
 
 
 def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) -> Iterator[str]:
-    """Yield which nodes cannot stand in two revisions, or not apart from the sources."""
+    """Yield why nodes cannot run in two revisions, or apart from the sources."""
     drawn = {entry["id"] for entry in new.flow}
     fed = {target for entry in nodes.values() for _, target in wires_of(entry)}
     for id, entry in nodes.items():
@@ -167,5 +167,5 @@ def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) 
 
 
 def mention(entry: Entry) -> str:
-    """Return how a message names a node."""
+    """Return a node's description for use in a message."""
     return f'the {entry["type"]} node "{entry.get("name") or entry["id"]}"'

@@ -41,15 +41,15 @@ class Promotion:
     """A revision as it would run in a stage.
 
     Attributes:
-        source: The revision.
-        stage: Name of the stage.
-        target: Name of the deployment of that stage.
-        present: Its newest revision; None before the first promotion.
-        flow: What it gets.
-        placement: Where it runs then.
-        environment: With which values.
+        source: The revision to promote.
+        stage: The stage's name.
+        target: The name of the stage's deployment.
+        present: That deployment's newest revision; None before the first promotion.
+        flow: The flow to deploy there.
+        placement: Its placement there.
+        environment: Its variables there.
         obstacles: Why it cannot be promoted, each as a sentence.
-        verdict: How the revision did where it is.
+        verdict: The verdict on the source revision.
     """
 
     source: Revision
@@ -63,7 +63,7 @@ class Promotion:
     verdict: str
 
     def to_json(self) -> dict[str, Any]:
-        """Return what differs, as ``openapi.yaml`` describes it; of values only their names."""
+        """Return the differences as in ``openapi.yaml``, with variable names but no values."""
         before = for_stage(self.present.flow, self.target) if self.present else []
         changes = [change for change in differences(before, self.flow) if change.kind != "moved"]
         tested = self.source.environment
@@ -130,18 +130,18 @@ async def prepare(
     placement: Placement | None = None,
     environment: Mapping[str, str] | None = None,
 ) -> Promotion:
-    """Return what promoting the newest revision of a deployment would do.
+    """Prepare the promotion of a deployment's newest revision, without changing anything.
 
     Args:
         deployments: The service.
-        secrets: Where the stage's secrets are kept.
+        secrets: The store with the stage's secrets.
         name: The deployment.
-        stage: Where it is to go.
-        placement: Of the stage, from now on; as before when absent.
-        environment: Values of the stage to set; its others stay.
+        stage: The target stage.
+        placement: The stage's new placement; unchanged if None.
+        environment: Variables to set in the stage; its others are unchanged.
 
     Raises:
-        FlowError: The stage's name cannot be used, or there is no such deployment.
+        FlowError: The stage's name is invalid, or the deployment does not exist.
     """
     source = await deployments.revision(name, deployments.describe(name)["revision"])
     outcome = deployments.rollouts.outcome(name)
@@ -183,17 +183,17 @@ async def promote(
     owner: str,
     revision: int | None,
 ) -> dict[str, Any]:
-    """Carry out a promotion, and return the stage's deployment.
+    """Execute a promotion, and return the stage's deployment.
 
     Args:
         deployments: The service.
         promotion: See `prepare`.
-        plan: How the revision takes over in the stage.
-        owner: Who promotes.
-        revision: The one whose differences were shown; any when None.
+        plan: The rollout plan in the stage.
+        owner: The user who promotes.
+        revision: The revision that the user reviewed; None to skip that check.
 
     Raises:
-        DeploymentStateError: Something stands in the way.
+        DeploymentStateError: The promotion is blocked, or there is a newer revision.
     """
     source = promotion.source
     if revision not in (None, source.number):

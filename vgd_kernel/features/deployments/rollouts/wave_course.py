@@ -1,7 +1,7 @@
-"""The course of a revision that goes to the devices of a group in `waves`. No I/O, no clock.
+"""The state machine of a rollout to a group's devices in `waves`. No I/O, no clock.
 
 Devices differ, so each is compared with itself before its update, and the evidence of all updated
-devices is pooled. The parts that run only once take the new revision first.
+devices is pooled. The central parts, which do not run on each device, are updated first.
 """
 
 from __future__ import annotations
@@ -34,25 +34,25 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.partitions import Cut, cut
 
 BROKEN_RATE = 0.5
-"""A device fails by itself when it has so many more errors per message than before."""
+"""A single device fails when its errors per message rise by this much."""
 
 ASKED_PER_LOOK, MOST_TURNS = 25, 4
 
 Answers = Mapping[str, Mapping[str, Any]]
-"""What copies answer to ``run.fitness``, by id. They count from their last update."""
+"""The replicas' responses to ``run.fitness``, by ID. They count from their last update."""
 
 
 class WaveCourse(Course):
-    """A rollout in waves, as it is kept in the store.
+    """The persisted state of a rollout in waves.
 
     Attributes:
-        waves: Which devices have the new revision.
-        ends: Those of the parts that run on the devices.
-        before: By copy, the counts of the old revision, scaled to at most `PAST_S`.
-        after: And those of the new one.
-        devices: How many the group had at the last look.
-        offline: How many of them were offline and not updated.
-        still_failing: Those that failed before their wave and have not recovered.
+        waves: Tracks the devices that have the new revision.
+        ends: The ends of the parts that run on the devices.
+        before: The old revision's counts by replica, scaled to at most `PAST_S`.
+        after: The new revision's counts by replica.
+        devices: The group's size at the last observation.
+        offline: How many of those devices were offline and not updated.
+        still_failing: The devices that failed before their wave and have not recovered.
     """
 
     waves: Waves
@@ -66,7 +66,7 @@ class WaveCourse(Course):
 
     @classmethod
     def begin(cls, plan: RolloutPlan, old: Revision, new: Revision, trial: Trial) -> WaveCourse:
-        """Return the course of a revision that is about to be added.
+        """Create the rollout state for a revision that is about to be added.
 
         Raises:
             FlowError: The two revisions cannot run together.
@@ -84,14 +84,14 @@ class WaveCourse(Course):
 
     @property
     def staging(self) -> Staging | None:
-        """Which devices are to have the new revision; None: all."""
+        """The devices that should have the new revision; None for all."""
         if self.phase == "over" and not self.goes_back:
             return None
         return Staging(self.base, frozenset(self.waves.released))
 
     @property
     def progress(self) -> float:
-        """Share of the waves that is over, from 0 to 1."""
+        """The fraction of the waves' soak time that has elapsed, from 0 to 1."""
         if self.ruling != "judging":
             return 1.0
         waves = self.waves
@@ -99,7 +99,7 @@ class WaveCourse(Course):
         return min(1.0, soaked_s / self.plan.duration_s) if soaked_s > 0 else 0.0
 
     def draft(self) -> WaveCourse:
-        """Return a copy for the next look. It shares each device's counts, which never change."""
+        """Return a working copy for the next step. It shares the immutable per-device counts."""
         bare = self.model_copy(update={"before": {}, "after": {}})
         counts = {"before": dict(self.before), "after": dict(self.after)}
         return bare.model_copy(update=counts, deep=True)
@@ -109,7 +109,7 @@ class WaveCourse(Course):
         return [c for c in item.wanted() if c.phase == "running" and c.runs == item.revision]
 
     def due(self, item: Item, passed_s: float) -> list[Copy]:
-        """Return those to ask at this look. Many devices take turns, until the wave may end."""
+        """Return the replicas to poll now. Large groups take turns until the wave can end."""
         copies = self.on_trial(item)
         turns = min(MOST_TURNS, 1 + len(copies) // ASKED_PER_LOOK)
         if self.waves.soaked_s + passed_s >= self.waves.soak_s:
@@ -122,7 +122,7 @@ class WaveCourse(Course):
         ]
 
     def take_baseline(self, answers: Answers) -> None:
-        """Keep what the copies of a new wave have done under the old revision."""
+        """Record the counts of a new wave's replicas under the old revision."""
         for id, answer in answers.items():
             scale = PAST_S / max(PAST_S, answer["counted_s"])
             self.before[id] = {key: count * scale for key, count in answer["counts"].items()}
@@ -131,7 +131,7 @@ class WaveCourse(Course):
             self.behavior = Behavior.begin(self.ends, past, is_in_place=True)
 
     def look(self, item: Item, answers: Answers, goals: Sequence[Goal], passed_s: float) -> None:
-        """Go on by one look, given the answers of the copies that are `due`."""
+        """Advance by one observation, given the responses of the replicas that are `due`."""
         if self.held_for:
             return
         self._weigh(item, answers, goals, passed_s)
@@ -253,7 +253,7 @@ class WaveCourse(Course):
         return DeviceHealth("healthy")
 
     def _central_trouble(self, item: Item, passed_s: float) -> str:
-        """Return why a part that runs only once has failed; note it when one is not ready."""
+        """Return why a central part has failed; set ``obstacle`` if one is not ready."""
         self.obstacle = ""
         for copy in item.planned:
             health = self._copy_health(item, copy)
@@ -277,7 +277,7 @@ class WaveCourse(Course):
         return f"{len(self.waves.released)} of {self.devices} devices"
 
     def verdict_text(self, revision: int) -> str:
-        """Return the sentence that the history keeps."""
+        """Return the verdict as a sentence for the history."""
         if self.ruling == "rolled back":
             return (
                 f"Revision {revision} was rolled back after reaching {self._reach}: {self.reason}."
@@ -299,7 +299,7 @@ class WaveCourse(Course):
         return text + (" Offline devices get it when they reconnect." if self.offline else "")
 
     def text(self, revision: int) -> str:
-        """Return one sentence on what goes on."""
+        """Return the rollout's current status as a sentence."""
         if self.phase == "over":
             return self.verdict_text(revision)
         if self.held_for:

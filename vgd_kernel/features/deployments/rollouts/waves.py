@@ -1,9 +1,9 @@
-"""Gives a change to devices in growing waves, and says when to stop. No I/O, no clock.
+"""Releases a change to devices in growing waves, and decides when to stop. No I/O, no clock.
 
-The caller reports how each device is, stores the `Waves`, and then gives the change to `released`.
-A wave passes when all its devices have been healthy for the soak time. Devices that are offline
-when a wave is chosen are skipped. One that goes offline during its wave has to return, because the
-change may be the cause. What follows a failure, a stop or a rollback, is the caller's choice.
+The caller reports each device's health, stores the `Waves`, and then applies the change to
+`released`. A wave passes when all its devices have been healthy for the soak time. Devices that are
+offline when a wave is chosen are skipped. One that goes offline during its wave must return,
+because the change may be the cause. The caller decides whether to stop or roll back on failure.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ DeviceState = Literal["healthy", "pending", "failed", "offline"]
 
 @dataclass(frozen=True, slots=True)
 class DeviceHealth:
-    """How a device is: with the change if it is released, else without."""
+    """A device's health: with the change if it is released, otherwise without."""
 
     state: DeviceState
     reason: str = ""
@@ -83,13 +83,14 @@ class Waves(BaseModel):
         return f"device {name}{more} failed: {why.rstrip('.')}"
 
     def sizes(self, devices: int) -> list[int]:
-        """Return how many of so many devices have the change after each wave."""
+        """Return the cumulative number of devices that have the change after each wave."""
         return sorted({math.ceil(devices * share / 100) for share in (*self.shares, 100)})
 
     def delay_s(self, passed_s: float) -> float:
-        """Return how long to put off a look that comes ``passed_s`` after the last one.
+        """Return how long to delay a check that comes ``passed_s`` after the last one.
 
-        The last look of a wave is moved to the end of its soak time; another would come too late.
+        A wave's last check is moved to the end of its soak time, because the next would be too
+        late.
         """
         left_s = self.soak_s - self.soaked_s - passed_s
         return left_s if self.current and not self.obstacle and 0 < left_s < passed_s else 0.0
@@ -97,7 +98,7 @@ class Waves(BaseModel):
     def step(
         self, devices: Mapping[str, DeviceHealth], passed_s: float, *, may_advance: bool = True
     ) -> None:
-        """Take a look at all devices, ``passed_s`` after the last one.
+        """Advance with the health of all devices, ``passed_s`` after the last step.
 
         ``may_advance`` is False while the caller needs more evidence from the current wave.
         """

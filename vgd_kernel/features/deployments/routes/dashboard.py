@@ -1,4 +1,4 @@
-"""Dask's dashboard of the own cluster: its pages and WebSockets, for who may see the workers."""
+"""Proxies the embedded cluster's Dask dashboard for users who may see the workers."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class DashboardHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):  # type: ignore[misc]  # jupyter_server has no types here
-    """``/dashboard/{path}``: the scheduler's HTTP server, or that of the server that has it."""
+    """``/dashboard/{path}``: forwards to the scheduler, or to the server that runs it."""
 
     auth_resource = "vgd"
     _pump: asyncio.Task[None] | None = None
@@ -30,7 +30,7 @@ class DashboardHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandle
 
     @allowed_socket("workers:read")
     async def get(self, path: str) -> None:
-        """Hand on a page, a file or a WebSocket."""
+        """Proxy a page, a file or a WebSocket."""
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         try:
             place, url, headers = await self._find()
@@ -43,7 +43,7 @@ class DashboardHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandle
         await super().get(path)
 
     async def _find(self) -> tuple[ServerPlace, URL, dict[str, str]]:
-        """Return who answers, at which address, and what it is told of who asks."""
+        """Return the upstream server, the URL, and the headers that identify the user."""
         try:
             platform: Platform = await self.settings["vgd_platform"].get()
         except ElsewhereError as elsewhere:
@@ -55,20 +55,18 @@ class DashboardHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandle
         return ServerPlace(base, ""), URL(base + rest, encoded=True), {}
 
     def select_subprotocol(self, subprotocols: list[str]) -> str | None:
-        """Answer with what the other end has chosen: bokeh's protocol."""
+        """Use the subprotocol that the upstream chose, which is bokeh's."""
         return self._source.protocol
 
     def open(self, *arguments: str) -> None:
-        """Begin to hand on frames."""
+        """Start relaying upstream frames."""
         super().open(*arguments)
         self._pump = asyncio.get_running_loop().create_task(relay(self._source, self))
 
     async def on_message(self, message: str | bytes) -> None:
-        """Hand on a frame of the page."""
         await send_on(message, self._source)
 
     def on_close(self) -> None:
-        """End the frames."""
         if self._pump is not None:
             self._pump.cancel()
         super().on_close()

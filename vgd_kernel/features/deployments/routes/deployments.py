@@ -1,4 +1,4 @@
-"""Deployments: what runs, and what is to run."""
+"""REST routes that list, deploy, start, stop, scale, roll back and delete deployments."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class DeploymentBody(Body):
 
 
 class ScaleBody(Body):
-    """How many copies of a partition there are to be."""
+    """The desired number of replicas of a partition."""
 
     replicas: int
     partition: str = MAIN
@@ -56,7 +56,7 @@ class RollbackBody(Body):
 
 
 async def guard_stage(handler: VGDHandler, platform: Platform, name: str) -> None:
-    """Refuse who may not promote, when a deployment is that of a stage."""
+    """Respond with 403 if the deployment is a stage and the user may not promote."""
     outcome = platform[Deployments].rollouts.outcome(name)
     if outcome and outcome.stage and not await has_permission(handler, "deployments:promote"):
         raise web.HTTPError(403, refusal("deployments:promote"))
@@ -83,9 +83,9 @@ class DeploymentHandler(VGDHandler):
 
     @allowed("deployments:change", share="deployment")
     async def put(self, name: str) -> None:
-        """Deploy a flow: a new revision, which is started. One with errors is refused.
+        """Deploy and start a new revision; a flow with errors is rejected.
 
-        With ``strict`` for every error, be it an unknown type or a wire that leads nowhere.
+        With ``strict``, that includes unknown types and dangling wires.
         """
         body = self.body(DeploymentBody)
         document = FlowDocument(body.flow)
@@ -122,7 +122,7 @@ class DeploymentHandler(VGDHandler):
 
     @allowed("deployments:change")
     async def delete(self, name: str) -> None:
-        """Stop a deployment and forget it."""
+        """Stop and delete a deployment."""
         platform = await self.platform()
         await guard_stage(self, platform, name)
         await platform[Deployments].remove(name)
@@ -135,7 +135,7 @@ class NodesHandler(VGDHandler):
 
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
-        """Return which partitions each node of a deployment stands in."""
+        """Return the partitions that contain each node of a deployment."""
         platform = await self.platform()
         self.answer({"nodes": platform[Deployments].homes(name)})
 
@@ -145,7 +145,7 @@ class StartHandler(VGDHandler):
 
     @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
-        """Want a deployment running."""
+        """Set a deployment's desired state to running."""
         platform = await self.platform()
         self.answer(await platform[Deployments].set_desired(name, running=True))
 
@@ -155,7 +155,7 @@ class StopHandler(VGDHandler):
 
     @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
-        """Want a deployment stopped."""
+        """Set a deployment's desired state to stopped."""
         platform = await self.platform()
         self.answer(await platform[Deployments].set_desired(name, running=False))
 
@@ -165,7 +165,7 @@ class ScaleHandler(VGDHandler):
 
     @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
-        """Have more or fewer copies of a partition, while the others run on."""
+        """Change a partition's replica count; the remaining replicas keep running."""
         body = self.body(ScaleBody)
         platform = await self.platform()
         self.answer(await platform[Deployments].scale(name, body.partition, body.replicas))
@@ -192,7 +192,7 @@ class DeploymentWatch(StoredWatch):
         await super().begin()
 
     async def read(self, key: str) -> Facts | None:
-        """Return what is wanted of a deployment."""
+        """Return the desired state of a deployment."""
         platform = await self.handler.platform()
         table, sandboxes = platform.store[DeploymentTable], platform[Deployments].sandboxes
 

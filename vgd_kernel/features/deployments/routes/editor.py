@@ -1,4 +1,4 @@
-"""What an editor asks that needs no run: pictures, scripts, choices, secrets to keep."""
+"""The REST route for editor queries that need no run: images, scripts, choices and secrets."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class EditorHandler(VGDHandler):
 
     @allowed("flows:change")
     async def post(self, question: str) -> None:
-        """Answer a question; its arguments are the body."""
+        """Run a query with the request body as its arguments."""
         try:
             arguments = json.loads(self.request.body or b"{}")
         except (json.JSONDecodeError, UnicodeDecodeError, RecursionError):

@@ -1,4 +1,4 @@
-"""The devices of a deployment that runs on each device of a group."""
+"""REST routes for the devices of a deployment that runs on each device of a group."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class DeviceValuesBody(Body):
 
 
 class ForgetBody(Body):
-    """A device that is gone for good."""
+    """A device that is permanently gone."""
 
     device: str
 
@@ -47,7 +47,7 @@ class ForgetHandler(VGDHandler):
 
     @allowed("deployments:change")
     async def post(self, name: str) -> None:
-        """Stop counting an offline device."""
+        """Remove an offline device from the group."""
         body = self.body(ForgetBody)
         platform = await self.platform()
         await guard_stage(self, platform, name)

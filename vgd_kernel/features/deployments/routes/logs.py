@@ -1,4 +1,4 @@
-"""The log of a deployment: lines of its nodes and of the platform."""
+"""The REST route for a deployment's log, which has the lines of its nodes and the platform."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ class LogsHandler(VGDHandler):
 
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
-        """Return the lines after a number; wait for the first one if asked."""
+        """Return the lines after a sequence number, optionally waiting for the first."""
         deployments = (await self.platform())[Deployments]
         after = int(self.query_number("after", 0))
         wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")

@@ -1,4 +1,4 @@
-"""Messages into and out of a deployment."""
+"""REST routes that send messages and queries to a deployment, and read its debug output."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class MessageBody(Body):
 
 
 class QuestionBody(Body):
-    """A question for a node, given by id or name, or about people and threads."""
+    """A query for a node (by ID or name), or about calls, approvals and threads."""
 
     node: str = ""
     question: str
@@ -35,7 +35,7 @@ class MessagesHandler(VGDHandler):
 
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
-        """Return what reached the debug nodes after a number; wait for the first one if asked."""
+        """Return debug messages after a sequence number, optionally waiting for the first."""
         deployments = (await self.platform())[Deployments]
         node = self.get_query_argument("node", "")
         after = int(self.query_number("after", 0))
@@ -57,7 +57,7 @@ class MessagesHandler(VGDHandler):
 
     @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
-        """Hand a message to a node."""
+        """Send a message to a node."""
         body = self.body(MessageBody)
         deployments = (await self.platform())[Deployments]
         self.answer({"node": await deployments.send(name, body.node, body.msg, body.device)}, 202)
@@ -68,7 +68,7 @@ class QuestionsHandler(VGDHandler):
 
     @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
-        """Return what a running node answers."""
+        """Query a running node and return its response."""
         body = self.body(QuestionBody)
         is_marked = wants_marked_numbers(self)
         deployments = (await self.platform())[Deployments]

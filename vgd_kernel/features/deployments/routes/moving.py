@@ -1,4 +1,4 @@
-"""Moving one copy of a deployment to another worker."""
+"""The REST route that moves one replica of a deployment to another worker."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from vgd_kernel.model.homes import MAIN
 
 
 class MoveBody(Body):
-    """Which copy."""
+    """The replica to move."""
 
     replica: int
     partition: str = MAIN
@@ -24,7 +24,7 @@ class MoveHandler(VGDHandler):
 
     @allowed("workers:change")
     async def post(self, name: str) -> None:
-        """Have a copy run on the best other worker that fits; without one it stays."""
+        """Move a replica to the best other worker that fits; without one it stays."""
         body = self.body(MoveBody)
         deployments = (await self.platform())[Deployments]
         deployments.describe(name)

@@ -1,7 +1,7 @@
-"""Offers of deployments at the server's address, whichever worker has them now.
+"""Proxies the published tools (*offers*) of deployments from the server to their workers.
 
-The caller logs in here as for any other route. The flow gets a pass that names them, never their
-token or cookies. Answers are handed on as they come, so streams work.
+The caller authenticates here as for any other route. The flow gets a pass that names the user,
+never their token or cookies. Responses are streamed.
 """
 
 from __future__ import annotations
@@ -35,19 +35,19 @@ if TYPE_CHECKING:
     import aiohttp
 
 BASE = "X-VGD-Base"
-"""Tells the flow where its callers reach it, for the agent's card."""
+"""The header with the flow's public base URL, for the agent card."""
 
 CONNECT_S = 10.0
 
 MOST_PLACES = 1000
-"""Callers and offers whose worker and pass are remembered."""
+"""The size of the cache of workers and passes, by offer and caller."""
 
 _ASKED = ("accept", "content-type", "if-none-match", "last-event-id", "traceparent", "tracestate")
 _ANSWERED = ("allow", "content-disposition", "content-type", "etag", "location", "retry-after")
 _OF_PROTOCOLS = ("a2a-", "mcp-")
 
 Place = tuple[str, Mapping[str, str]]
-"""The URL of an offer on its worker, and the headers that let a caller in there."""
+"""The URL of an offer on its worker, and the headers that authenticate a caller there."""
 
 
 class OffersHandler(VGDHandler):
@@ -57,7 +57,7 @@ class OffersHandler(VGDHandler):
 
     @allowed("deployments:run")
     async def get(self, name: str, path: str) -> None:
-        """Hand a request to the offer that the path begins with."""
+        """Forward a request to the offer named by the first path segment."""
         self._relaying = asyncio.ensure_future(self._relay(name, path.partition("/")[0]))
         await asyncio.wait([self._relaying])
         if not self._relaying.cancelled():
@@ -66,7 +66,7 @@ class OffersHandler(VGDHandler):
     post = delete = get
 
     def on_connection_close(self) -> None:
-        """Leave the flow too, so that it gives the call up."""
+        """Close the upstream request too, so that the flow cancels the call."""
         if self._relaying is not None:
             self._relaying.cancel()
 
@@ -100,7 +100,7 @@ class OffersHandler(VGDHandler):
                     self.write(chunk)
                     await self.flush()
             except (aiohttp.ClientError, StreamClosedError):
-                request.connection.close()  # a cut answer must not look whole
+                request.connection.close()  # a truncated response must not look complete
 
     async def _ask(
         self, name: str, offer: str, rest: str, headers: Mapping[str, str]
@@ -150,11 +150,11 @@ class OffersHandler(VGDHandler):
 
 
 async def _find(platform: Platform, name: str, offer: str, user: str) -> Place:
-    """Return where an offer is now, and a pass for a person.
+    """Return an offer's current location, with a pass for a user.
 
     Raises:
         UnknownNodeError: The deployment has no such offer.
-        VgdError: It does not run, or cannot be reached.
+        VgdError: It is not running, or is unreachable.
     """
     deployments = platform[Deployments]
     revision = await deployments.revision(name, deployments.describe(name)["revision"])

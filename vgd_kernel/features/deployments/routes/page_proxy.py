@@ -1,10 +1,10 @@
-"""Dashboards and other pages of flows, served through this server with their WebSockets.
+"""Proxies the dashboards and other pages of flows, with their WebSockets.
 
-A page is code of a flow and its packages, so it must not act as the person who looks at it. It is
-served in a sandbox (``Content-Security-Policy``), where it has no origin and no cookies of Jupyter.
-What lets it in is a *ticket* in its address, which opens one path of one flow and nothing else;
-`pages`, next to this module, hands tickets out. Where another server keeps the deployment, a ticket
-here stands for a ticket there.
+A page is code from a flow and its packages, so it must not act as the user who views it. It is
+served in a sandbox (``Content-Security-Policy``), where it has no origin and no Jupyter cookies.
+Access is granted by a *ticket* in its URL, which opens one path of one flow and nothing else;
+`pages` issues the tickets. If another server owns the deployment, a ticket here maps to a ticket
+there.
 """
 
 from __future__ import annotations
@@ -36,16 +36,16 @@ if TYPE_CHECKING:
 ROUTE = r"/vgd/api/pages/([\w-]+)(/.*)"
 
 TICKET_S = 12 * 3600.0
-"""A ticket lasts for a shift; a display on a wall uses the flows' own port."""
+"""A ticket lasts for a work shift; a wall display should use the flows' own port."""
 
 MOST_TICKETS = 1000
-"""Beyond these the oldest is forgotten."""
+"""Beyond this many, the oldest ticket is dropped."""
 
 _HEADERS = {
     "Content-Security-Policy": (
         "sandbox allow-scripts allow-forms allow-modals allow-popups allow-downloads"
     ),
-    "Access-Control-Allow-Origin": "*",  # to itself, a page without an origin is a stranger
+    "Access-Control-Allow-Origin": "*",  # without an origin, all its requests are cross-origin
     "Access-Control-Allow-Headers": "*",
     "Access-Control-Allow-Methods": "*",
     "Referrer-Policy": "no-referrer",
@@ -59,11 +59,11 @@ _HEAD = re.compile(rb"<head(\s[^>]*)?>", re.IGNORECASE)
 
 @dataclass(frozen=True, slots=True)
 class Upstream:
-    """Who serves the pages of a ticket.
+    """The server that serves a ticket's pages.
 
     Attributes:
-        url: What their paths are put behind; no slash at its end.
-        headers: That tell another server who asks; none for a flow's own port.
+        url: The base URL, without a trailing slash.
+        headers: Identify the user to another server; empty for a flow's own port.
     """
 
     url: str
@@ -72,12 +72,12 @@ class Upstream:
 
 @dataclass(frozen=True, slots=True)
 class Ticket:
-    """What a ticket opens.
+    """A grant of access to one path of one flow.
 
     Attributes:
-        path: This one and all below it; no slash at its end.
-        upstream: Finds who serves it now, as deployments move; raises a `VgdError`.
-        ends_s: On the monotonic clock.
+        path: The path prefix, without a trailing slash.
+        upstream: Returns the current upstream, as deployments move; may raise a `VgdError`.
+        ends_s: The expiry time on the monotonic clock.
     """
 
     path: str
@@ -86,14 +86,14 @@ class Ticket:
 
 
 class Tickets:
-    """The tickets of one server; they end with it."""
+    """The in-memory tickets of one server."""
 
     def __init__(self) -> None:
         self._names: dict[Hashable, str] = {}
         self._tickets: dict[str, Ticket] = {}
 
     def issue(self, key: Hashable, path: str, upstream: Callable[[], Awaitable[Upstream]]) -> str:
-        """Return a ticket; the same for the same key while it lasts, so browsers can cache."""
+        """Return a ticket; it is reused for the same key while valid, so browsers can cache."""
         name = self._names.pop(key, "")
         if self.get(name) is None:
             self._tickets.pop(name, None)
@@ -105,7 +105,7 @@ class Tickets:
         return name
 
     def get(self, name: str) -> Ticket | None:
-        """Return a ticket that still lasts."""
+        """Return a ticket, unless it is unknown or expired."""
         ticket = self._tickets.get(name)
         return ticket if ticket is not None and time.monotonic() < ticket.ends_s else None
 
@@ -125,20 +125,20 @@ class PageProxy(websocket.WebSocketHandler):
     _is_last_hop = _is_front_page = False
 
     def set_default_headers(self) -> None:
-        """Put every answer into the sandbox, errors too."""
+        """Sandbox every response, including errors."""
         for name, value in _HEADERS.items():
             self.set_header(name, value)
 
     def check_origin(self, origin: str) -> bool:
-        """Take any: the page has none, and no cookie counts here."""
+        """Accept any origin: the page has none, and cookies are ignored here."""
         return True
 
     def check_xsrf_cookie(self) -> None:
-        """Ask for none: a request without the ticket can do nothing."""
+        """Skip the check: a request without the ticket can do nothing."""
 
     @allow_unauthenticated  # type: ignore[untyped-decorator]  # jupyter_server has no types here
     async def get(self, ticket: str, path: str) -> None:
-        """Hand on a request, or open a WebSocket."""
+        """Proxy a request or a WebSocket."""
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         try:
             upstream, url = await self._find(ticket)
@@ -175,7 +175,7 @@ class PageProxy(websocket.WebSocketHandler):
         return upstream, URL(f"{upstream.url}{self._path}{query}", encoded=True)
 
     def _may_come_by_the_hub(self) -> bool:
-        """Refuse browsers that come by the hub's service: it drops the sandbox of an answer."""
+        """Reject browsers that come through the hub's service, which drops the sandbox header."""
         try:
             person = json.loads(self.request.headers.get(HEADER, "null"))
             return person is None or "deployments:run" in person["permissions"]
@@ -183,7 +183,7 @@ class PageProxy(websocket.WebSocketHandler):
             return False
 
     def finish(self, chunk: Any = None) -> asyncio.Future[None]:
-        """Fit an answer of the flow to its place here."""
+        """Adapt a flow's response to the proxy: redirects, the storage shim, and auto-refresh."""
         if self._is_front_page and self.get_status() in (404, 503):
             self.set_header("Refresh", "3")  # its nodes may be starting, or start again later
         if self._is_last_hop:
@@ -197,29 +197,27 @@ class PageProxy(websocket.WebSocketHandler):
         return super().finish(chunk)
 
     def write_error(self, status_code: int, **kwargs: Any) -> None:
-        """Say in plain text why there is no page."""
+        """Respond with a plain-text error."""
         error = (kwargs.get("exc_info") or (None, None))[1]
         text = error.get_message() if isinstance(error, web.HTTPError) else None
         self.set_header("Content-Type", "text/plain; charset=utf-8")
         self.finish(text or self._reason)
 
     def select_subprotocol(self, subprotocols: list[str]) -> str | None:
-        """Answer with what the flow has chosen."""
+        """Use the subprotocol that the flow chose."""
         return self._source.protocol
 
     def open(self, *arguments: str, **named: str) -> None:
-        """Begin to hand on frames."""
+        """Start relaying upstream frames."""
         self._pump = asyncio.get_running_loop().create_task(relay(self._source, self))
 
     async def on_message(self, message: str | bytes) -> None:
-        """Hand on a frame of the page."""
         try:
             await send_on(message, self._source)
         except ConnectionError:
             self.close()
 
     def on_close(self) -> None:
-        """End the frames."""
         if self._pump is not None:
             self._pump.cancel()
 

@@ -1,4 +1,4 @@
-"""Tickets for the dashboards of flows; see `vgd_kernel.features.deployments.routes.page_proxy`."""
+"""The REST route that issues tickets for the dashboards of flows; see `page_proxy`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ Find = Callable[[], Awaitable[Upstream]]
 
 
 class KernelPort(Body):
-    """Where a run in a kernel listens, as it answers the question ``run.http``."""
+    """The listen address of a run in a kernel, as returned by the ``run.http`` query."""
 
     machine: str
     host: str
@@ -124,7 +124,7 @@ async def _always(upstream: Upstream) -> Upstream:
 
 
 async def deployed_upstream(platform: Platform, body: PageBody) -> Upstream:
-    """Return where a deployment listens now."""
+    """Return the current upstream for a deployment's page."""
     deployments = platform[Deployments]
     listening = await deployments.ask(body.deployment, "run.http", {"node": body.node})
     host = listening["host"]

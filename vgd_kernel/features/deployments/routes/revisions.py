@@ -1,4 +1,4 @@
-"""Revisions of a deployment: immutable, numbered from 1."""
+"""REST routes for a deployment's revisions, which are immutable and numbered from 1."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rollouts in progress, how revisions did, and promotions to stages."""
+"""REST routes for rollouts, revision history, and promotions to stages."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.placement import Placement
 
 DAYS = 30.0
-"""What figures are about unless the query says otherwise."""
+"""The default period for metrics."""
 
 
 class StageBody(Body):
-    """A stage, and what is to be set for it."""
+    """A target stage and its settings."""
 
     to: str
     placement: Placement | None = None
@@ -26,7 +26,7 @@ class StageBody(Body):
 
 
 class PromotionBody(StageBody):
-    """A promotion to be carried out."""
+    """A request to execute a promotion."""
 
     rollout: RolloutPlan | None = None
     revision: int | None = None
@@ -48,7 +48,7 @@ class AbortHandler(VGDHandler):
 
     @allowed("deployments:change", share="deployment")
     async def post(self, name: str) -> None:
-        """End a rollout, and go back to the revision before."""
+        """Abort a rollout, and roll back to the previous revision."""
         platform = await self.platform()
         self.answer(await platform[Deployments].end_rollout(name, keep=False, owner=self.user))
 
@@ -58,7 +58,7 @@ class HistoryHandler(VGDHandler):
 
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
-        """Return how each revision did, and the figures of the last days."""
+        """Return the outcome of each revision, and the recent metrics."""
         platform = await self.platform()
         self.answer(platform[Deployments].rollouts.history(name, _days(self)))
 
@@ -78,7 +78,7 @@ class PreviewHandler(VGDHandler):
 
     @allowed("deployments:promote")
     async def post(self, name: str) -> None:
-        """Return what a promotion would change, and what stands in its way."""
+        """Return what a promotion would change, and anything that blocks it."""
         self.answer((await _prepare(self, name, self.body(StageBody))).to_json())
 
 
@@ -87,7 +87,7 @@ class PromotionHandler(VGDHandler):
 
     @allowed("deployments:promote")
     async def post(self, name: str) -> None:
-        """Give the newest revision to a stage."""
+        """Promote the newest revision to a stage."""
         body, platform = self.body(PromotionBody), await self.platform()
         promotion = await _prepare(self, name, body)
         self.answer(

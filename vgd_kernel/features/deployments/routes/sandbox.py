@@ -1,4 +1,4 @@
-"""What a flow reaches, and what the sandbox of a deployment allows."""
+"""REST routes that preview a flow's access, and read or change a deployment's sandbox."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from vgd_kernel.services.confinement.grants import Grants, SandboxChoice
 
 
 class SandboxBody(Body):
-    """A change of a sandbox; what is absent stays."""
+    """A change to a sandbox; omitted fields are unchanged."""
 
     enabled: bool | None = None
     grants: Grants | None = None
@@ -47,7 +47,7 @@ class ReachHandler(VGDHandler):
 
     @allowed("flows:read", share="any")
     async def post(self) -> None:
-        """Return what a flow reaches, and the sandbox node that applies the policy to it."""
+        """Return what a flow accesses, and the sandbox node that applies the policy to it."""
         body = self.body(ReachBody)
         deployments = (await self.platform())[Deployments]
         access, entries = deployments.sandboxes.access, FlowDocument(body.flow).entries()
@@ -67,7 +67,7 @@ class DeploymentReachHandler(VGDHandler):
 
     @allowed("deployments:read", share="deployment")
     async def post(self, name: str) -> None:
-        """Return what a flow would reach if it were deployed under a name, which may be new."""
+        """Return what a flow would access if deployed under a name, which may be new."""
         body, is_guest = self.body(DraftBody), person_of(self).is_guest
         deployments = (await self.platform())[Deployments]
         access, entries = deployments.sandboxes.access, FlowDocument(body.flow).entries()

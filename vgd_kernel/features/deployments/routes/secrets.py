@@ -1,4 +1,4 @@
-"""Changes of secrets in the audit log, under the names that deployments give their nodes."""
+"""Audit log entries for changed secrets, labeled with their nodes' names in deployments."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ class SecretWatch(StoredWatch):
         return {name: Hidden(value) for name, value in (stored or {}).get(key, {}).items()}
 
     async def change(self, after: Facts | None) -> dict[str, Any]:
-        """Return the change under what a deployment calls the node, with the id."""
+        """Return the change, labeled with the node's name and ID."""
         change = await super().change(after)
         table = (await self.handler.platform()).store[DeploymentTable]
         name = await asyncio.to_thread(_name_of_node, table, self.key)

@@ -1,4 +1,4 @@
-"""Counters and status of the nodes of a deployment."""
+"""The REST route for the counters and status of a deployment's nodes."""
 
 from __future__ import annotations
 

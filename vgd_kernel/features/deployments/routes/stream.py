@@ -1,4 +1,4 @@
-"""The WebSocket of a deployment: state and live frames out, commands and questions in."""
+"""A deployment's WebSocket, which sends state and live frames and takes commands and queries."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
         await super().get(name)
 
     async def _connect(self, elsewhere: ElsewhereError) -> aiohttp.ClientWebSocketResponse:
-        """Open the stream of the server that runs the deployment; frames are handed on as is."""
+        """Open the stream of the server that runs the deployment; frames are relayed as is."""
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         place = elsewhere.place
         try:
@@ -72,7 +72,7 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
             raise web.HTTPError(404, str(error)) from None
 
     def open(self, *arguments: str) -> None:
-        """Begin to send frames."""
+        """Start sending frames."""
         super().open(*arguments)
         frames = self._send_frames() if self._elsewhere is None else relay(self._elsewhere, self)
         self._pump = asyncio.get_running_loop().create_task(frames)
@@ -96,11 +96,11 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
         await self.write_message(json.dumps(frame))
 
     async def on_message(self, message: str | bytes) -> None:
-        """Carry out a command, or answer a question.
+        """Execute a command or a query.
 
         An error of a command is answered with a frame ``{"kind": "notice", ...}``.
         """
-        # a hub's service knows the user by a token, so it cannot tell that a cookie has asked
+        # a hub's service sees only a token, so it cannot know that this request used a cookie
         if self._elsewhere is not None and not (self.only_looks and changing_action(message)):
             await self._elsewhere.send_str(str(message))
             return
@@ -120,7 +120,7 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
             await self._tell({"message": text, "reason": "BadFrame"})
 
     async def _answer(self, frame: dict[str, Any]) -> None:
-        """Answer a question; who may only look may ask those that change nothing."""
+        """Run a query; a read-only user may run only read-only queries."""
         answer: dict[str, Any] = {"kind": "answer", "id": str(frame["id"])}
         question = str(frame["question"])
         try:
@@ -170,7 +170,6 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
         await self.write_message(json.dumps({"kind": "notice", "level": "error", **error}))
 
     def on_close(self) -> None:
-        """End the frames."""
         if self._pump is not None:
             self._pump.cancel()
         super().on_close()

@@ -1,4 +1,4 @@
-"""Certificates for workers that somebody starts by the hundred, as the operator does."""
+"""REST routes that sign and revoke worker certificates in bulk, as the operator needs."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ MOST_AT_ONCE = 1000
 
 
 class SigningBody(Body):
-    """Requests for certificates as PEM, by the name of the worker."""
+    """Certificate signing requests as PEM, by worker name."""
 
     requests: dict[str, str] = Field(min_length=1, max_length=MOST_AT_ONCE)
 
@@ -50,7 +50,7 @@ class CertificatesHandler(_AuthorityHandler):
 
     @allowed("servers:change")  # a worker is handed the secrets of the flows that it runs
     async def post(self) -> None:
-        """Sign requests; the private keys stay with who asks."""
+        """Sign the requests; the private keys stay with the caller."""
         requests = self.body(SigningBody).requests
         certificates = await asyncio.to_thread(_sign, await self.authority(), requests)
         self.answer({"certificates": certificates}, 201)
@@ -61,7 +61,7 @@ class RevocationHandler(_AuthorityHandler):
 
     @allowed("servers:change")
     async def post(self) -> None:
-        """Revoke all certificates of some workers; a name without one is passed over."""
+        """Revoke all certificates of these workers; names without one are skipped."""
         names = self.body(RevokingBody).workers
         self.answer({"revoked": await asyncio.to_thread(_revoke, await self.authority(), names)})
 

@@ -1,4 +1,4 @@
-"""The workers that can host deployments."""
+"""REST routes that list and drain workers."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class WorkersHandler(VGDHandler):
 
 
 class DrainBody(Body):
-    """Whether a worker is to be emptied, or to be used again."""
+    """A request to drain a worker, or to stop draining it."""
 
     on: bool = True
 

@@ -1,1 +1,1 @@
-"""This feature's tables in the server's store."""
+"""The tables for deployments in the server's store."""

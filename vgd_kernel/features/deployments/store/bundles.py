@@ -1,4 +1,4 @@
-"""The locks, modules and files of revisions: in the store, so backups and all servers have them."""
+"""The table of revisions' locks, modules and files, so that backups and all servers have them."""
 
 from __future__ import annotations
 

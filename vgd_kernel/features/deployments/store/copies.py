@@ -1,4 +1,4 @@
-"""Where the copies of deployments were started last, as rows."""
+"""The table that records the last worker and epoch of each replica."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from vgd_kernel.system.sqlite import Database
 
 @dataclass(frozen=True, slots=True)
 class PlacedCopy:
-    """The last start of a copy.
+    """The last start of a replica.
 
     Attributes:
-        id: Of the copy.
-        deployment: What it is a copy of.
-        epoch: Of the start; a worker that runs an older one is stale.
-        worker: JSON of the card of its worker.
+        id: The replica's ID.
+        deployment: Its deployment's name.
+        epoch: The epoch of the start; a run with an older one is stale.
+        worker: Its worker's card as JSON.
     """
 
     id: str
@@ -36,7 +36,7 @@ class CopyTable:
         return [PlacedCopy(*row) for row in rows]
 
     def place(self, *copies: PlacedCopy) -> None:
-        """Write down where copies are about to be started, before they are.
+        """Record the replicas' workers before they are started.
 
         Nothing is written for a deployment that was removed meanwhile.
         """

@@ -1,4 +1,4 @@
-"""Deployments and their revisions, as rows."""
+"""The tables of deployments and their revisions."""
 
 from __future__ import annotations
 
@@ -33,19 +33,19 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Revision:
-    """One immutable version of what a deployment runs.
+    """One immutable version of a deployment.
 
     Attributes:
-        deployment: Name of the deployment.
+        deployment: The deployment's name.
         number: 1, 2, ...
-        flow: Entries of the flow document, without literal secrets. The paths in its notebook nodes
-            follow their files.
-        placement: What the flow asks of its workers, around what its parts say.
-        environment: Environment variables that the flow sees. The values are in the secret store;
-            one that is missing there is its reference.
-        owner: Who made it.
+        flow: The flow's entries, without literal secrets. The paths in its notebook nodes follow
+            their files.
+        placement: The flow's requirements, which its parts refine.
+        environment: The flow's environment variables. The values are in the secret store; one that
+            is missing there appears as its reference.
+        owner: The user who deployed it.
         created: Seconds since the epoch.
-        strict: Nothing is started when anything is wrong.
+        strict: It does not start if it has any problem.
         origin: Its source file and folder. Unlike the other fields, it changes when they move.
         devices: The values of each device of a group; references once they are stored. They can
             change while the revision takes part in a rollout.
@@ -65,17 +65,17 @@ class Revision:
 
 @dataclass(frozen=True, slots=True)
 class Deployment:
-    """A flow that is to be kept running, or was.
+    """A deployment's row, with its desired state.
 
     Attributes:
-        name: Unique, readable.
-        revision: Number of the newest revision, the one that runs.
-        desired: What the user wants.
-        owner: Who made it.
+        name: Its unique name.
+        revision: The number of the newest revision.
+        desired: The state that the user requested.
+        owner: The user who created it.
         created: Seconds since the epoch.
-        updated: Time of the last change that a person made.
-        first_epoch: Epochs of its copies are above this.
-        replicas: Number of copies by partition, where it was scaled.
+        updated: The time of the last change by a user.
+        first_epoch: The epochs of its replicas are above this.
+        replicas: The replica counts of the partitions that were scaled.
     """
 
     name: str
@@ -106,7 +106,7 @@ class DeploymentTable:
     def _secretless(
         self, name: str, flow: list[Entry], environment: Mapping[str, str]
     ) -> tuple[list[Entry], dict[str, str]]:
-        """Return what may be stored; with several servers, when a majority has the secrets."""
+        """Return the flow and variables without secrets, once a quorum of servers has those."""
         flow, references = self.secrets.take_in(
             _scope(name),
             lambda intake: ([intake.entry(each) for each in flow], intake.variables(environment)),
@@ -167,7 +167,7 @@ class DeploymentTable:
         origin: Origin | None = None,
         devices: DeviceValues | None = None,
     ) -> Revision:
-        """Add a revision (the first one makes the deployment) and want it running."""
+        """Add a revision, creating the deployment if needed, and set it to running."""
         origin = origin or Origin()
         flow, references = self._secretless(name, flow, environment)
         devices = self._as_references(name, devices or DeviceValues())
@@ -278,7 +278,6 @@ class DeploymentTable:
         return replace(revision, environment=self.secrets.with_variables(revision.environment))
 
     def set_desired(self, name: str, desired: Desired, *, now: float) -> None:
-        """Write down what the user wants."""
         with self._database.transaction() as connection:
             connection.execute(
                 "UPDATE deployment SET desired = ?, updated = ? WHERE name = ?",
@@ -286,7 +285,7 @@ class DeploymentTable:
             )
 
     def set_replicas(self, name: str, replicas: Mapping[str, int], *, now: float) -> None:
-        """Write down how many copies of its partitions there are to be."""
+        """Store the replica counts, by partition."""
         with self._database.transaction() as connection:
             connection.execute(
                 "UPDATE deployment SET replicas = ?, updated = ? WHERE name = ?",
@@ -294,7 +293,7 @@ class DeploymentTable:
             )
 
     def remove(self, name: str) -> None:
-        """Forget a deployment with its revisions and its journal."""
+        """Delete a deployment with its revisions and its journal."""
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM deployment WHERE name = ?", (name,))
             connection.execute("DELETE FROM bundle_file WHERE deployment = ?", (name,))

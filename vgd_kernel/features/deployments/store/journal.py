@@ -1,4 +1,4 @@
-"""The journal of a deployment: its last debug messages and log lines, numbered for good."""
+"""The table of each deployment's recent debug messages and log lines."""
 
 from __future__ import annotations
 
@@ -29,12 +29,11 @@ class Record:
 
 @dataclass(frozen=True, slots=True)
 class Cursor:
-    """How far a journal has come.
+    """The position of a journal.
 
     Attributes:
-        seq: Number of its last record.
-        sources: Id of each copy to the epoch of its last run that told something, and the number
-            of the last record of that run.
+        seq: The number of its last record.
+        sources: The epoch and number of the last record from each replica, by replica ID.
     """
 
     seq: int = 0
@@ -48,7 +47,7 @@ class JournalTable:
         self._database = database
 
     def load(self, deployment: str) -> tuple[list[Record], Cursor]:
-        """Return what is kept of a deployment, oldest first, and how far it has come."""
+        """Return a deployment's stored records, oldest first, and its cursor."""
         rows = self._database.read(
             "SELECT seq, kind, node, body FROM journal WHERE deployment = ? ORDER BY seq",
             (deployment,),

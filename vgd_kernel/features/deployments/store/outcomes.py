@@ -1,4 +1,4 @@
-"""How each revision did, as rows; `deployments.rollouts.outcomes` knows their JSON."""
+"""The table of revision outcomes; `deployments.rollouts.outcomes` defines their JSON."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from vgd_kernel.system.sqlite import Database
 
 
 class OutcomeRow(NamedTuple):
-    """A revision with its outcome; ``body`` is empty for one of before outcomes were kept."""
+    """A revision with its outcome; ``body`` is empty if it predates the outcome table."""
 
     deployment: str
     number: int
@@ -33,9 +33,9 @@ class OutcomeTable:
         return [OutcomeRow(*row) for row in rows]
 
     def put(self, bodies: Iterable[tuple[str, int, str]]) -> None:
-        """Write outcomes, by deployment and revision; none for a deployment that is not there.
+        """Write outcomes by deployment and revision, skipping deployments that do not exist.
 
-        The revision may come later: so none is ever without the plan of its rollout.
+        An outcome may precede its revision, so that no revision ever lacks its rollout plan.
         """
         with self._database.transaction() as connection:
             connection.executemany(
@@ -61,6 +61,6 @@ class OutcomeTable:
             )
 
     def forget_copies(self, copies: Iterable[str]) -> None:
-        """Forget copies that never run again, with their state."""
+        """Delete replicas that will never run again, with their state."""
         with self._database.transaction() as connection:
             connection.executemany("DELETE FROM copy WHERE id = ?", [(id,) for id in copies])
