@@ -41,7 +41,6 @@ from vgd_kernel.settings import (
     user_state_folder,
     whole_environment,
 )
-from vgd_kernel.system.ast_threads import retry_interrupted_parsing
 
 if TYPE_CHECKING:
     pass
@@ -60,7 +59,6 @@ def deployment_services() -> Mapping[type, Any]:
 
 def make_services(settings: Settings) -> Mapping[type, Any]:
     """Return the services of runs whose HTTP nodes listen where the settings say."""
-    retry_interrupted_parsing()
     client = settings.cluster.client_identity or identity_folder(settings)
     named = settings.cluster.tasks
     tasks = ClusterTasks(lambda: named or settings.cluster.scheduler, client, own=bool(named))

@@ -14,6 +14,8 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
+from vgd_kernel.model.python_syntax import parse_python
+
 CHANGERS = frozenset({"shuffle", "heapify", "heappush", "heappop", "heapreplace", "insort"})
 """Functions of Python's library that change what they get."""
 
@@ -72,7 +74,7 @@ def names_of(source: str, number: int, functions: Iterable[str] = ()) -> CellNam
     Raises:
         SyntaxError: It is no Python.
     """
-    tree = ast.parse(source)
+    tree = parse_python(source)
     found = CellNames()
     lines = source.splitlines()
     for statement in tree.body:
@@ -109,7 +111,7 @@ def _bound(statement: ast.stmt) -> Iterator[str]:
 
 def _used(node: ast.AST) -> set[str]:
     """Return the names that a statement or an expression takes from outside of itself."""
-    copy = ast.parse(ast.unparse(node))
+    copy = parse_python(ast.unparse(node))
     text = textwrap.indent(ast.unparse(_AsGenerators().visit(copy)), "    ")
     table = symtable.symtable(f"async def _():\n{text}", "cell", "exec").lookup("_").get_namespace()
     names = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_referenced()}

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 from vgd_kernel.model.folders import Access, Input
+from vgd_kernel.model.python_syntax import parse_python
 
 _PATH = re.compile(r"(?!.*://)[^\0\n]{0,200}(?:\w/[^\0\n]{0,200}|\w\.[A-Za-z]\w{0,9})")
 _WORD = re.compile(r"""(>+\s*)?(?:"([^"]*)"|'([^']*)'|([^\s"'<>|;&()=]+))""")
@@ -38,7 +39,7 @@ class PythonPaths:
 def python_paths(source: str) -> PythonPaths:
     """Return what a source mentions; nothing if it does not parse."""
     try:
-        nodes = list(ast.walk(ast.parse(source)))
+        nodes = list(ast.walk(parse_python(source)))
     except (SyntaxError, ValueError):
         return PythonPaths()
     guarded = {inner for node in nodes if isinstance(node, ast.Try) for inner in ast.walk(node)}

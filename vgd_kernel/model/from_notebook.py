@@ -20,6 +20,7 @@ from vgd_kernel.model.cell_names import CellNames, Definition, names_of
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.layout import place
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.model.registry import installed
 
 PARAMETERS = "parameters"
@@ -159,11 +160,11 @@ def _clean(source: str, number: int) -> str:
         source = rest
     source = _TIMED.sub(r"\1", source)
     try:
-        ast.parse(source)
+        parse_python(source)
     except SyntaxError:
         source = "\n".join(line for line in source.split("\n") if not _DROPPED.match(line))
     try:
-        ast.parse(source)
+        parse_python(source)
     except SyntaxError as error:
         raise FlowSyntaxError(
             f"Syntax error in cell {number}, line {error.lineno}: {error.msg}. Fix the cell, or "
@@ -175,7 +176,7 @@ def _clean(source: str, number: int) -> str:
 def _environment(source: str) -> list[dict[str, Any]] | None:
     """Return the values of a parameters cell for a tab; None when one is no plain value."""
     pairs = []
-    for statement in ast.parse(source).body:
+    for statement in parse_python(source).body:
         match statement:
             case ast.Assign(targets=[ast.Name(id=name)], value=given):
                 pass
@@ -257,7 +258,7 @@ def _entries(
         id = f"node-{number}"
         sources = sorted(set(unit.takes.values()))
         code = _code(unit, units, everything, joined=len(sources) > 1)
-        waits = any(isinstance(node, ast.Await) for node in ast.walk(ast.parse(unit.source)))
+        waits = any(isinstance(node, ast.Await) for node in ast.walk(parse_python(unit.source)))
         run_in = "loop" if waits or unit.name == PARAMETERS else "thread"
         node = {"id": id, "type": "python", "name": unit.name, "code": code, "run_in": run_in,
                 "wires": [[]]}  # fmt: skip
@@ -312,7 +313,7 @@ def _showing(cell: str, drawing: str) -> str:
     """
     draws = drawing and re.search(rf"\b{drawing}\.", cell)
     drawn = [f"display({drawing})  # %%"] if draws else []
-    *before, last = ast.parse(cell).body or [ast.Pass()]
+    *before, last = parse_python(cell).body or [ast.Pass()]
     lines = cell.split("\n")
     if not isinstance(last, ast.Expr) or (before and before[-1].end_lineno == last.lineno):
         return "\n".join([*lines, *drawn])

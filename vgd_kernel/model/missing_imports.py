@@ -7,6 +7,8 @@ import re
 from collections.abc import Iterator
 from functools import lru_cache
 
+from vgd_kernel.model.python_syntax import parse_python
+
 _NOT_FOUND = re.compile(r"ModuleNotFoundError: No module named '(\w+)'")
 _MAY_PROVIDE = re.compile(r"\b(sys|site|pip|importlib)\b")
 
@@ -33,7 +35,7 @@ def certain_imports(source: str) -> tuple[str, ...]:
     An import in a ``try``, ``if`` or ``with`` block, or after a possible ``return``, is optional.
     """
     try:
-        body = ast.parse(source).body
+        body = parse_python(source).body
     except (SyntaxError, ValueError):
         return ()
     return tuple(name.partition(".")[0] for name in _leading_imports(body))

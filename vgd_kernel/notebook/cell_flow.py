@@ -28,6 +28,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import FlowSyntaxError
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.notebook.needed_code import NeededCode, used_by
 
 if TYPE_CHECKING:
@@ -88,7 +89,7 @@ def read_functions(source: str, notebook: Mapping[str, Any] | None = None) -> li
         FunctionCodeError: A function uses what cannot be written down as code.
     """
     try:
-        body = ast.parse(source).body
+        body = parse_python(source).body
     except SyntaxError as error:
         raise FlowSyntaxError(
             f"Syntax error on line {error.lineno} of the cell: {error.msg}. Fix the line."

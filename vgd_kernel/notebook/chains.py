@@ -11,6 +11,7 @@ from typing import Any
 
 from vgd_kernel.model import Registry, installed
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.node_methods import type_of
 from vgd_kernel.notebook.node_ref import Gathered, NodeRef
@@ -38,7 +39,7 @@ def receiver_before(source: str, names: Mapping[str, Any]) -> Receiver | None:
     """
     start = _expression_start(source)
     try:
-        expression = ast.parse(f"({source[start:]}\n)", mode="eval").body
+        expression = parse_python(f"({source[start:]}\n)", mode="eval").body
     except SyntaxError:
         return None
     return _receiver(expression, source[:start], names)
@@ -49,7 +50,7 @@ def expression_method(source: str) -> Any:
     from vgd_kernel.notebook.drawn.cell_values import ComputedError, Values
 
     try:
-        code = ast.parse(f"({source[_expression_start(source) :]}\n)", mode="eval").body
+        code = parse_python(f"({source[_expression_start(source) :]}\n)", mode="eval").body
         method = Values((), lambda _: None).of(code) if isinstance(code, ast.Attribute) else None
     except (AttributeError, ComputedError, FlowError, SyntaxError, TypeError, ValueError):
         return None
@@ -101,7 +102,7 @@ def _assigned(name: str, above: str, names: Mapping[str, Any]) -> Receiver | Non
         lines = above[match.end() :].split("\n")
         for count in range(1, len(lines) + 1):
             try:
-                code = ast.parse("\n".join(lines[:count]).strip(), mode="eval").body
+                code = parse_python("\n".join(lines[:count]).strip(), mode="eval").body
             except SyntaxError:
                 continue
             found, live = _receiver(code, above[: match.start()], names), _of_value(names.get(name))

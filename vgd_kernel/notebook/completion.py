@@ -22,6 +22,7 @@ from typing import Any, get_args
 from vgd_kernel.model import FlowDocument, Node, Registry, installed
 from vgd_kernel.model.builder.messages import MessageExpression, Property
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.notebook.chains import expression_method, node_type, receiver_before
 from vgd_kernel.notebook.node_methods import described, method_names, signature_text
 from vgd_kernel.notebook.node_ref import NodeRef
@@ -68,7 +69,7 @@ class OpenCall:
     def first(self) -> str:
         """The first argument when it is a text that is written there, else empty."""
         try:
-            value = ast.literal_eval(self.arguments[0].strip())
+            value = ast.literal_eval(parse_python(self.arguments[0].strip(), mode="eval"))
         except (IndexError, SyntaxError, ValueError):
             return ""
         return value if isinstance(value, str) else ""

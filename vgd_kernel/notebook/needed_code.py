@@ -20,6 +20,7 @@ from typing import Any
 
 from vgd_kernel.model.cell_names import names_of
 from vgd_kernel.model.errors import FunctionCodeError, Problem
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.notebook.literals import Literals, NoLiteralError
 
 NODE_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state", "display"})
@@ -195,7 +196,7 @@ def source_of(value: Any) -> str | None:
         text = "".join(linecache.getlines(file))
         if f"class {value.__name__}" not in text:
             continue
-        for statement in ast.parse(text).body:
+        for statement in parse_python(text).body:
             if isinstance(statement, ast.ClassDef) and statement.name == value.__name__:
                 first = min([statement.lineno, *(each.lineno for each in statement.decorator_list)])
                 return "\n".join(text.splitlines()[first - 1 : statement.end_lineno])

@@ -16,6 +16,7 @@ from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
 from vgd_kernel.model.misspelt import misspelt
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.notebook import node_methods
 from vgd_kernel.notebook.needed_code import (
@@ -267,7 +268,7 @@ def _lambda_as_def(function: Callable[..., Any]) -> str | None:
         return None
     code = function.__code__
     try:
-        tree = ast.parse("".join(inspect.findsource(function)[0]))
+        tree = parse_python("".join(inspect.findsource(function)[0]))
     except (OSError, SyntaxError):
         return None
     spans = [((a, x), (b, y)) for a, b, x, y in code.co_positions() if x or y]

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.ledger import STATES
 from vgd_kernel.engine.snapshot import HELD
+from vgd_kernel.model.python_syntax import parse_python
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
@@ -129,9 +130,9 @@ def _in_memory(plan: NodePlan, node: str) -> Iterator[str]:
 def _parsed(code: str) -> tuple[ast.Module, list[ast.stmt]]:
     """Return Python code, and the statements that run once because it is a module."""
     try:
-        tree = ast.parse(code)
+        tree = parse_python(code)
     except (SyntaxError, ValueError):  # the node does not run
-        tree = ast.parse("")
+        tree = parse_python("")
     is_module = any(getattr(each, "name", "") == "handle" for each in tree.body)
     return tree, tree.body if is_module else []
 

@@ -12,6 +12,7 @@ from vgd_kernel.features.serving.errors import brief
 from vgd_kernel.features.serving.rows import Outputs, Rows, plain
 from vgd_kernel.features.serving.versions import Recipe, Signature
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.python_syntax import parse_python
 
 _FILE = "<model>"
 
@@ -53,7 +54,7 @@ def check_function(content: bytes, function: str) -> None:
         FlowError: It is no Python, or lacks the function.
     """
     try:
-        statements = ast.parse(content).body
+        statements = parse_python(content).body
     except (SyntaxError, ValueError, RecursionError) as error:
         raise FlowError(f"The file is not valid Python: {brief(error)}.") from None
     names = [each.name for each in statements if isinstance(each, ast.FunctionDef)]

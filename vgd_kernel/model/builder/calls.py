@@ -12,6 +12,7 @@ from vgd_kernel.model.builder.placing import first_tab, free_position, start_beh
 from vgd_kernel.model.builder.signatures import Signature, signature_of
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.layout import is_placed
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.revisions.difference import MISSING, same
 
@@ -81,7 +82,7 @@ class Call:
 
 def imports_of(pieces: Sequence[str], known: Sequence[str] = ()) -> dict[str, str]:
     """Return the module of each name that generated arguments use."""
-    tree = ast.parse(f"_({', '.join(pieces)})")
+    tree = parse_python(f"_({', '.join(pieces)})")
     names = {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}
     return {
         name: "datetime" if name == "timedelta" else "vgd_kernel"

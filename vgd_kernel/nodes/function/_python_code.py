@@ -24,6 +24,7 @@ from vgd_kernel.model.context_mirror import is_large_in_engine
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.folders import NO_FOLDER, folder_of
 from vgd_kernel.model.python_results import emit_result, is_message_list
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.model.replicated import REPLICATED, AllCommitted
 from vgd_kernel.model.tool_functions import answering_calls
 from vgd_kernel.nodes.function._python_display import display_of
@@ -50,7 +51,7 @@ def compile_code(source: str, *, marks_lookups: bool = False) -> CodeType:
         ExpressionError: A syntax error; names the line.
     """
     try:
-        tree = ast.parse(source, _FILE)
+        tree = parse_python(source, _FILE)
         if not _defines_handle(tree):
             tree.body = [_function(tree.body)]
             ast.fix_missing_locations(tree)

@@ -11,6 +11,7 @@ from typing import Any
 from vgd_kernel.model.builder.calls import imports_of
 from vgd_kernel.model.builder.signatures import Signature
 from vgd_kernel.model.builder.symbols import call_code
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.notebook.drawn.cell_building import names_of, stored_names
 from vgd_kernel.notebook.drawn.cell_text import CellText, Edit
 
@@ -73,7 +74,7 @@ def argument_edits(
         )
         return
     for each, codes in replaced.items():
-        if [ast.unparse(each)] != [ast.unparse(ast.parse(f"_({code})"))[2:-1] for code in codes]:
+        if [ast.unparse(each)] != [ast.unparse(parse_python(f"_({code})"))[2:-1] for code in codes]:
             indent = text.indent(each)
             yield Edit(*text.span(each), (", " if indent is None else f",\n{indent}").join(codes))
     if last:

@@ -11,6 +11,7 @@ from itertools import chain, count
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.symbols import literal
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.notebook.drawn.cell_building import Builders, names_of, stored_names
 from vgd_kernel.notebook.drawn.cell_text import CellText, Edit
 
@@ -39,7 +40,7 @@ def loading(
     for number, statement in enumerate(text.tree.body):
         if not _loads(statement, variable):
             continue
-        if number == last and ast.unparse(statement) == ast.unparse(ast.parse(line)):
+        if number == last and ast.unparse(statement) == ast.unparse(parse_python(line)):
             return source
         if edit := text.without(statement):  # what an older line loads is in the new file
             return loading(

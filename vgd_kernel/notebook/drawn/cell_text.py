@@ -10,6 +10,7 @@ from itertools import accumulate
 from typing import Any
 
 from vgd_kernel.model.builder.symbols import is_keyword_argument, literal
+from vgd_kernel.model.python_syntax import parse_python
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +96,7 @@ def _parse(source: str) -> ast.Module:
     lines = source.split("\n")
     for _ in range(len(lines) + 1):
         try:
-            return ast.parse("\n".join(lines))
+            return parse_python("\n".join(lines))
         except SyntaxError as error:
             at = (error.lineno or 0) - 1
             if not 0 <= at < len(lines) or (plain := _without_magic(lines[at])) == lines[at]:

@@ -25,6 +25,7 @@ from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.notebook.comms import is_control_message
 from vgd_kernel.notebook.front_ends import voila_notebook_name
 from vgd_kernel.settings import whole_environment
@@ -167,7 +168,7 @@ def injected_values() -> list[str]:
     for source in _history():
         if source.startswith("# Parameters\n"):
             with suppress(SyntaxError):
-                nodes = ast.walk(ast.parse(source))
+                nodes = ast.walk(parse_python(source))
                 values += [str(node.value) for node in nodes if isinstance(node, ast.Constant)]
     return [value for value in values if value]
 

@@ -17,6 +17,7 @@ from vgd_kernel.model import Node
 from vgd_kernel.model.errors import Severity
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.palette import describe
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.model.registry import GROUP
 
 KEYWORD = "vgd-nodes"
@@ -149,7 +150,7 @@ def _requirements(package: Distribution) -> set[str]:
 
 def _imports(source: bytes) -> set[str]:
     try:
-        nodes = list(ast.walk(ast.parse(source)))
+        nodes = list(ast.walk(parse_python(source)))
     except (SyntaxError, ValueError):  # importing it reports that
         return set()
     modules = {each.name for node in nodes if isinstance(node, ast.Import) for each in node.names}

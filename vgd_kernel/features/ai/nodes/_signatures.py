@@ -20,6 +20,7 @@ from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.function_node import ARGUMENTS, MESSAGE, FunctionNode
 from vgd_kernel.model.port_types import resolve
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.model.schemas import Property, object_schema, parse_schema
 from vgd_kernel.model.signatures import annotations_of, read_signature
 from vgd_kernel.model.tool_functions import CALL, takes_arguments
@@ -171,7 +172,7 @@ def _of_code(code: str, name: str) -> Signature | None:
     A function node of a notebook is deployed in the second form.
     """
     try:
-        module = ast.parse(textwrap.dedent(code))
+        module = parse_python(textwrap.dedent(code))
     except SyntaxError:
         return None
     functions = {each.name: each for each in module.body if isinstance(each, _FUNCTIONS)}
@@ -241,7 +242,7 @@ def declared(node: Node | None, policy: Policy) -> Node | None:
     if not (policy.confined or raw["sandbox"]):
         return node
     try:
-        body = ast.parse(textwrap.dedent(raw["code"])).body
+        body = parse_python(textwrap.dedent(raw["code"])).body
     except SyntaxError:
         return None
     lines = [f"from typing import {', '.join(_TYPING)}"]

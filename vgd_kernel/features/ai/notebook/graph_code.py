@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.notebook.literals import Literals, NoLiteralError
 from vgd_kernel.notebook.needed_code import NeededCode
 
@@ -91,7 +92,7 @@ def _statements(namespace: Mapping[str, Any]) -> Iterator[tuple[ast.stmt, str]]:
         cells = [file.read_text(encoding="utf-8")] if file.suffix == ".py" else []
     for cell in cells:
         try:
-            body = ast.parse(cell).body
+            body = parse_python(cell).body
         except SyntaxError:
             continue  # it did not run
         for statement in body:

@@ -6,7 +6,6 @@ notebook's functions. Each such node is exported as an equivalent ``python`` nod
 
 from __future__ import annotations
 
-import ast
 import inspect
 import warnings
 from collections.abc import Mapping, Sequence
@@ -16,6 +15,7 @@ from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.function_node import ARGUMENTS, FunctionNode
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.type_names import BUILTIN_PREFIX, RESERVED
 from vgd_kernel.model.wiring import wires_of
@@ -91,7 +91,7 @@ def _code(cls: type[FunctionNode], fields: Mapping[str, Any], open_fields: Seque
     source = source_of(function)
     if source is None:
         raise refused(name, "has no source code available", "one", "Define it in a cell.")
-    definition = ast.parse(source).body[0]
+    definition = parse_python(source).body[0]
     source = "\n".join(source.splitlines()[definition.lineno - 1 :])  # without its decorators
     needed = NeededCode(name, home=function.__module__, known=(name,))
     needed.take(used_by(source), namespace_of(function, {}))

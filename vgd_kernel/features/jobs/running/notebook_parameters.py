@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.parameters import TYPES, Parameter, TargetError
+from vgd_kernel.model.python_syntax import parse_python
 
 TAG = "parameters"
 """Tag of the cell that papermill takes for the parameters."""
@@ -70,7 +71,7 @@ def notebook_parameters(notebook: Mapping[str, Any]) -> dict[str, Parameter] | N
 def _parse(source: str) -> dict[str, Parameter]:
     source = _MAGIC.sub("", source)
     try:
-        tree = ast.parse(source)
+        tree = parse_python(source)
     except SyntaxError:
         return {}
     found: dict[str, Parameter] = {}
@@ -167,7 +168,7 @@ def _kind_of_union(parts: list[ast.expr]) -> tuple[str, bool]:
 
 def _kind_of_text(text: str) -> tuple[str, bool]:
     try:
-        return _kind(ast.parse(text, mode="eval").body)
+        return _kind(parse_python(text, mode="eval").body)
     except SyntaxError:
         return "", True
 

@@ -8,11 +8,13 @@ from collections.abc import Sequence
 from functools import cache
 from types import ModuleType
 
+from vgd_kernel.model.python_syntax import parse_python
+
 
 def definitions(lines: Sequence[str], *modules: ModuleType) -> list[str]:
     """Return the imports, constants and functions of modules that some statements need."""
     known = {name: each for module in modules for name, each in _statements(module).items()}
-    nodes = list(ast.walk(ast.parse("\n".join(lines))))
+    nodes = list(ast.walk(parse_python("\n".join(lines))))
     calls = [node.func for node in nodes if isinstance(node, ast.Call)]
     calls += [node.value for node in nodes if isinstance(node, ast.keyword)]  # passed functions
     needed, ahead = set(), [call.id for call in calls if isinstance(call, ast.Name)]
@@ -28,7 +30,7 @@ def _statements(module: ModuleType) -> dict[str, tuple[str, list[str]]]:
     """Return for each name of a module the statement that defines it, and the names in that."""
     source, statements = inspect.getsource(module), dict[str, tuple[str, list[str]]]()
     lines = source.split("\n")
-    for node in ast.parse(source).body:
+    for node in parse_python(source).body:
         match node:
             case ast.ImportFrom(module=str(origin)) if origin.startswith("vgd_kernel."):
                 continue  # another of the modules defines it

@@ -27,6 +27,7 @@ from vgd_kernel.features.tables.nodes._table import literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.fields import Text, has_environment, tolerant
+from vgd_kernel.model.python_syntax import parse_python
 
 _MAX_CODE_LENGTH = 50_000
 """Some functions write an argument twice, so that nesting them doubles the code each time."""
@@ -244,7 +245,7 @@ def _calculate(scope: Scope, sign: str, left: Value, right: Value, span: Span | 
 def _chained(helper: str, left: Value, sign: str, right: Value) -> str:
     """Return a call of a helper. Python limits nesting, so a long chain extends the last call."""
     if left.within().startswith(f"{helper}(" * 10):
-        match ast.parse(left.code, mode="eval").body:
+        match parse_python(left.code, mode="eval").body:
             case ast.Call(ast.Name()):
                 return f'{left.code[:-1]}, "{sign}", {right.code})'
     return f'{helper}({left.code}, "{sign}", {right.code})'

@@ -15,6 +15,7 @@ from typing import Any
 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.python_syntax import parse_python
 
 _ATTRIBUTES = frozenset(
     """
@@ -71,7 +72,7 @@ def _callables() -> dict[str, Any]:
 
 @lru_cache(maxsize=512)
 def _parsed(code: str) -> ast.expr:
-    return ast.parse(code, mode="eval").body
+    return parse_python(code, mode="eval").body
 
 
 def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:

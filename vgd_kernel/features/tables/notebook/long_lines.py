@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import ast
 
+from vgd_kernel.model.python_syntax import parse_python
+
 _LINE = 88
 _STEP = "    "
 
@@ -12,7 +14,7 @@ def wrapped(line: str, indent: str) -> str:
     """Return a statement with an indent; a long assignment is spread over several lines."""
     if len(indent + line) > _LINE and "\n" not in line and not line.startswith(" "):
         try:
-            (statement,) = ast.parse(line).body
+            (statement,) = parse_python(line).body
         except (SyntaxError, ValueError):  # the first line of a block
             return indent + line
         if isinstance(statement, ast.Assign):

@@ -7,12 +7,16 @@ from collections.abc import Iterable, Set
 from graphlib import TopologicalSorter
 from textwrap import dedent, indent
 
+from vgd_kernel.model.python_syntax import parse_python
+
 
 def preamble(statements: Iterable[str], body: str) -> str:
     """Return the imports, then the constants and functions that the body uses."""
     texts = sorted({statement.strip() for statement in statements})
     imports = [text for text in texts if text.startswith(("import ", "from "))]
-    literals = {each.value for each in ast.walk(ast.parse(body)) if isinstance(each, ast.Constant)}
+    literals = {
+        each.value for each in ast.walk(parse_python(body)) if isinstance(each, ast.Constant)
+    }
     defined = {
         text.removeprefix("def ").replace("(", " ").split()[0]: _specialized(text, literals)
         for text in texts
@@ -32,13 +36,13 @@ def preamble(statements: Iterable[str], body: str) -> str:
 
 
 def _names(code: str) -> set[str]:
-    return {each.id for each in ast.walk(ast.parse(code)) if isinstance(each, ast.Name)}
+    return {each.id for each in ast.walk(parse_python(code)) if isinstance(each, ast.Name)}
 
 
 def _specialized(helper: str, literals: Set[object]) -> str:
     """Remove each branch ``if function == "rank"`` for a function that the script never names."""
     lines = helper.split("\n")
-    for branch in ast.walk(ast.parse(helper)):
+    for branch in ast.walk(parse_python(helper)):
         if isinstance(branch, ast.If) and _is_never_true(branch.test, literals):
             start, end = branch.lineno - 1, branch.body[-1].end_lineno or 0
             if lines[start].lstrip().startswith("if ") and branch.orelse:

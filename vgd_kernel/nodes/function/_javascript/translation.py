@@ -21,6 +21,7 @@ from typing import Any, Literal, NamedTuple
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.context import Scope
 from vgd_kernel.model.js.values import whole
+from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.nodes.function._javascript.code import changes_globals
 from vgd_kernel.nodes.function._javascript.needs import (
     RESERVED_WORDS,
@@ -287,7 +288,7 @@ class _Statements:
         found = self._expression().code
         if found in ("msg", "None"):
             return found
-        is_new = ast.parse(found, mode="eval").body.__class__ is ast.Dict
+        is_new = parse_python(found, mode="eval").body.__class__ is ast.Dict
         self._returns_new = self._returns_new and is_new
         return f"returned({found})"
 

@@ -40,6 +40,7 @@ from vgd_kernel.features.tables.plan.lowering.terms import (
     compare,
     operator_of,
 )
+from vgd_kernel.model.python_syntax import parse_python
 
 OVERFLOW = "Its integers may not fit in 64 bits."
 LARGEST = 9.2e18
@@ -79,7 +80,7 @@ class Translator:
 
     def parse(self, code: str) -> Term:
         """Return the translation of code; see `term`."""
-        return self.term(ast.parse(code, mode="eval").body)
+        return self.term(parse_python(code, mode="eval").body)
 
     def term(self, node: ast.expr) -> Term:
         """Return the translation of code.

@@ -28,6 +28,7 @@ from vgd_kernel.features.tables.plan.lowering.query import (
 )
 from vgd_kernel.features.tables.plan.lowering.reference import TABLE
 from vgd_kernel.features.tables.plan.lowering.row_steps import translate
+from vgd_kernel.model.python_syntax import parse_python
 
 _KEYLESS = f"{HIDDEN}keyless"
 _ROWS = [f"{HIDDEN}first row", f"{HIDDEN}second row"]
@@ -77,7 +78,7 @@ def lower_join(step: JoinTables, left: Query, right: Query) -> Query:
     if step.how == "append":
         return lower_append(step, left, right)
     tables = [Table("first", left.sample), Table(TABLE, right.sample)]
-    match ast.parse(step.to_pandas(tables, "first").lines[-1]).body:
+    match parse_python(step.to_pandas(tables, "first").lines[-1]).body:
         case [ast.Assign(value=ast.Call(ast.Name("join_rows"), [_, second], keywords))]:
             options = {str(each.arg): ast.literal_eval(each.value) for each in keywords}
             probes = left.sample, Translator(right.sample).value(second)

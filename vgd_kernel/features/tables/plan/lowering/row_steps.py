@@ -31,6 +31,7 @@ from vgd_kernel.features.tables.plan.lowering.reference import (
     parsable,
     result_of,
 )
+from vgd_kernel.model.python_syntax import parse_python
 
 
 def lower_code(step: TableStep, source: Query) -> Query:
@@ -101,7 +102,7 @@ def _lacks_stray_words(name: str) -> Check:
 
 def translate(code: str, source: Query, probe: pd.DataFrame) -> Query:
     """Return the query for a pandas expression that makes a table of a table."""
-    return _table(ast.parse(code, mode="eval").body, source, probe)
+    return _table(parse_python(code, mode="eval").body, source, probe)
 
 
 def _table(node: ast.expr, source: Query, probe: pd.DataFrame) -> Query:

@@ -17,6 +17,7 @@ import polars as pl
 from vgd_kernel.features.tables.plan.lowering.dtypes import column_type
 from vgd_kernel.features.tables.plan.lowering.floats import divide
 from vgd_kernel.features.tables.plan.lowering.query import NotLowered
+from vgd_kernel.model.python_syntax import parse_python
 
 OPERATORS: dict[type[ast.AST], Callable[[Any, Any], Any]] = {
     ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul,
@@ -84,7 +85,7 @@ class Term:
 
 def operator_of(sign: str) -> Any:
     """Return the syntax node of an operator such as ``+`` or ``<=``."""
-    node: Any = ast.parse(f"a {sign} b", mode="eval").body
+    node: Any = parse_python(f"a {sign} b", mode="eval").body
     return node.ops[0] if isinstance(node, ast.Compare) else node.op
 
 

@@ -18,6 +18,7 @@ from vgd_kernel.features.tables.plan.lowering.ordering import holds_words, sort_
 from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, NotLowered, Query
 from vgd_kernel.features.tables.plan.lowering.reference import code_of, named_arguments
 from vgd_kernel.features.tables.plan.lowering.terms import Term
+from vgd_kernel.model.python_syntax import parse_python
 
 _RANKS: dict[str, Any] = {
     "rank": "min",
@@ -55,7 +56,7 @@ def lower_window(step: Window, source: Query) -> Query:
             checks=checks,
         )
 
-    code = ast.parse(lines[0], mode="eval").body
+    code = parse_python(lines[0], mode="eval").body
     if not isinstance(code, ast.Call):
         size = step.size
         return query(lambda table: _top(table, by, list(keys), size))
