@@ -1,4 +1,4 @@
-"""The threads of all graphs of a run: listed, looked into, retried, taken back."""
+"""Inspection queries that list, inspect, retry and rewind the threads of a run's graphs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What AI nodes ask their context for: language models and graphs."""
+"""Registers the run services for language models (`ChatModels`) and graphs (`Graphs`)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,6 @@ def services(settings: Settings) -> dict[type, object]:
 
 
 def _chat_models() -> ChatModels:
-    """Return what connects the flows in this process to language models."""
     from vgd_kernel.features.ai.models.service import Models
 
     return Models()

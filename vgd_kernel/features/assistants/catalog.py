@@ -1,4 +1,4 @@
-"""The node types in a prompt: all names, and one line for each type that is likely to be needed."""
+"""The prompt lists all node types by name, and describes those that are likely to be needed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The calls of a `Client` about the flows that are open in JupyterLab."""
+"""`Client` methods that read and edit the flows that are open in JupyterLab."""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ class Conversation:
     """The agent's toolbox, and the loop around the agent."""
 
     def __init__(self, draft: Draft, model: Entry, report: Callable[[str], None]) -> None:
-        """Take the entry of the chat model, and what to call with each step."""
+        """``model`` is the chat model's entry, and ``report`` is called with each step."""
         self._draft, self._model, self._report = draft, model, report
         self._tools = {function: self._tool(function) for function in TOOLS}
         self._refusal = ""  # of the last edit

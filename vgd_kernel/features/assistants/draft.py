@@ -40,7 +40,6 @@ class Draft:
     document: FlowDocument = field(init=False)
 
     def __post_init__(self) -> None:
-        """Begin without edits."""
         self.document = self.base
 
     @cached_property
@@ -71,7 +70,7 @@ class Draft:
     def edit_open_flow(
         self, nodes: Sequence[Entry] = (), remove: Sequence[str] = (), canvas: str = ""
     ) -> dict[str, Any]:
-        """Apply an edit, whole or not at all, and return the `problems`.
+        """Apply an edit atomically, and return the `problems`.
 
         Raises:
             FlowError: The edit is malformed.

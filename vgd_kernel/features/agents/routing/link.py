@@ -1,4 +1,4 @@
-"""The driver of calls: makes the attempts that `Breaker` and `Retries` decide on."""
+"""Runs outgoing calls: loads the protocol and applies timeouts, retries and the breaker."""
 
 from __future__ import annotations
 

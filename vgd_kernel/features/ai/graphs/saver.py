@@ -1,8 +1,8 @@
-"""LangGraph's SQLite checkpointer, with a journal by which its rows travel.
+"""An in-memory LangGraph SQLite checkpointer that journals its rows to the node's state.
 
-A file would stay behind on a worker that dies. So the database is in memory, and triggers note each
-row that is written; these go to the journal of their thread, from which another process fills its
-own database. The journal names tables and columns, and so knows nothing of LangGraph's schema.
+A file would be lost with a worker that dies. Instead, triggers record each written row in its
+thread's journal, from which another process rebuilds the database. The journal stores table and
+column names, so it does not depend on LangGraph's schema.
 """
 
 from __future__ import annotations
@@ -21,14 +21,13 @@ from langgraph.checkpoint.serde.base import SerializerProtocol
 from langgraph.checkpoint.sqlite import SqliteSaver
 
 Append = Callable[[str, bytes], Awaitable[None]]
-"""Keeps more of the journal of a thread."""
+"""Persists more bytes of a thread's journal."""
 
 
 class JournalSaver(SqliteSaver):
-    """Its asynchronous methods do the work in place: nothing in them waits for a disk."""
+    """A checkpointer whose async methods run inline, because they never wait for a disk."""
 
     def __init__(self, serde: SerializerProtocol, append: Append) -> None:
-        """Make the database."""
         super().__init__(sqlite3.connect(":memory:", check_same_thread=False), serde=serde)  # noqa: TID251 - it has no file
         self.setup()
         self._append = append
@@ -80,7 +79,7 @@ class JournalSaver(SqliteSaver):
                 )
 
     def delete_thread(self, thread_id: str) -> None:
-        """Drop the rows of a thread; its journal is its owner's."""
+        """Drop the rows of a thread; the caller deletes its journal."""
         super().delete_thread(thread_id)
         self._loaded.discard(thread_id)
         self._empty.discard(thread_id)
@@ -98,7 +97,6 @@ class JournalSaver(SqliteSaver):
             await self._append(thread, b"".join(rows))
 
     async def aget_tuple(self, config: RunnableConfig) -> CheckpointTuple | None:
-        """Return a checkpoint."""
         if config["configurable"]["thread_id"] in self._empty:
             return None
         return self.get_tuple(config)
@@ -112,7 +110,6 @@ class JournalSaver(SqliteSaver):
             await asyncio.sleep(0)
 
     async def aput(self, config: RunnableConfig, *args: Any, **named: Any) -> RunnableConfig:
-        """Keep a checkpoint."""
         saved = self.put(config, *args, **named)
         await self._write(config)
         return saved
@@ -120,7 +117,6 @@ class JournalSaver(SqliteSaver):
     async def aput_writes(
         self, config: RunnableConfig, writes: Any, task_id: str, task_path: str = ""
     ) -> None:
-        """Keep what one task of a step has written."""
         self.put_writes(config, writes, task_id, task_path)
         await self._write(config)
 

@@ -1,4 +1,4 @@
-"""What a ``langgraph`` node gets by ``ctx.service(Graphs)``."""
+"""Implements the `Graphs` service, which runs ``langgraph`` nodes."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ class LangGraphs:
     """Implements `vgd_kernel.features.ai.graph_model.Graphs`."""
 
     def open(self, ctx: Context, settings: GraphSettings) -> Receive:
-        """Take up the threads of a node, and return what begins one with a message."""
         from vgd_kernel.features.ai.graphs.history import History
         from vgd_kernel.features.ai.graphs.threads import Threads
 

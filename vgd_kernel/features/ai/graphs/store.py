@@ -1,4 +1,4 @@
-"""LangGraph's store, the memory that threads share, in the state of their node."""
+"""Persists LangGraph's store, the memory that threads share, in the node's state."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _ITEM = f"{LASTING}item:"
 
 
 class StateStore(InMemoryStore):
-    """Steps use it from any thread; `stage` is called on the loop of the run."""
+    """A thread-safe LangGraph store; `stage` is called on the run's event loop."""
 
     def __init__(self, ctx: Context, serializer: SerializerProtocol) -> None:
         """Load the items that the state has."""
@@ -55,7 +55,6 @@ class StateStore(InMemoryStore):
         return results
 
     async def abatch(self, ops: Iterable[Op]) -> list[Result]:
-        """Do what `batch` does; nothing in it waits."""
         return self.batch(ops)
 
     def stage(self) -> list[str]:

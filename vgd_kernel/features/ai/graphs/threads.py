@@ -1,9 +1,8 @@
-"""The threads of one ``langgraph`` node: begun, interrupted, answered, retried, taken up again.
+"""Runs the threads of a ``langgraph`` node: starts, interrupts, retries and resumes them.
 
-A thread is ``running``, ``waiting`` for answers, ``failed`` or ``done``. Whatever makes it run (a
-message, an answer, a retry, a step back) is first written into its record, and stays there until a
-checkpoint has taken it in. So a process that starts has only to run the threads that are
-``running``, in the same way.
+A thread is ``running``, ``waiting`` for answers, ``failed`` or ``done``. Each trigger (a message,
+an answer, a retry, a rewind) is first written to the thread's record, and stays there until it is
+checkpointed. After a restart, a process therefore only has to run the ``running`` threads.
 """
 
 from __future__ import annotations
@@ -29,24 +28,19 @@ if TYPE_CHECKING:
     from langchain_core.runnables import RunnableConfig
 
 MOST_RESTARTS = 5
-"""Restarts in the middle of one step after which it is taken for their cause."""
+"""Restarts during one step after which the step is assumed to cause them."""
 
 MOST_BYTES = 64 * 1024 * 1024
-"""Checkpoints of one thread, beyond which it takes no further message: all are held in memory."""
+"""A thread with larger checkpoints accepts no more messages, since all are held in memory."""
 
 MOST_NAME_CHARS = 200
 
 
 class Threads:
-    """Runs them; all calls on the loop of the run.
-
-    Attributes:
-        records: What is kept of them.
-        loader: Has the graph.
-    """
+    """Runs one node's threads. All methods are called on the run's event loop."""
 
     def __init__(self, ctx: Context, settings: GraphSettings) -> None:
-        """Take up the threads that were running when the node last stopped."""
+        """Resume the threads that were running when the node last stopped."""
         self._ctx = cast("NodeContext", ctx)
         self._settings = settings
         self.records = Records(ctx)
@@ -64,7 +58,7 @@ class Threads:
                 ctx.spawn(self._run_later(thread))
         self._show()
 
-    # what makes a thread run
+    # triggers
 
     async def begin(self, msg: Message) -> None:
         """Run the graph on a message, after the messages of its thread that came before.
@@ -80,7 +74,7 @@ class Threads:
                 if self.records.get(id) is not thread:
                     continue  # forgotten meanwhile
                 if thread.status == "running":
-                    await self._run(thread)  # it was answered, or taken up, and comes first
+                    await self._run(thread)  # an answered or resumed turn comes first
                 self._admit(thread)
                 plain = {key: value for key, value in msg.items() if key not in SHARED_KEYS}
                 thread.msg, thread.record["msg"] = msg, self.loader.packing.pack(plain)
@@ -116,7 +110,7 @@ class Threads:
             self._ctx.spawn(self.records.save(thread))
 
     async def retry(self, thread: str) -> None:
-        """Run a failed thread again from its last checkpoint; steps that ended well are not.
+        """Rerun a failed thread from its last checkpoint, skipping successful steps.
 
         Raises:
             FlowError: There is no such thread, or it has not failed.
@@ -130,7 +124,7 @@ class Threads:
         await self._wake(failed)
 
     async def go_on(self, thread: str, checkpoint: str) -> None:
-        """Run a thread on from an earlier checkpoint; later ones stay, and its questions close.
+        """Resume from an earlier checkpoint; keep later ones, and close open questions.
 
         Raises:
             FlowError: There is no such thread or checkpoint, or the thread is running.
@@ -198,7 +192,7 @@ class Threads:
         await self.records.save(thread)
 
     async def _advance(self, thread: Thread, msg: Message) -> Status:
-        """Invoke the graph with what the record of a thread has for it."""
+        """Invoke the graph with the pending input or answers in a thread's record."""
         record, settings = thread.record, self._settings
         if record.get("restarts", 0) > MOST_RESTARTS:
             raise FlowError(
@@ -281,7 +275,7 @@ class Threads:
 
 
 def config_of(thread: Thread, checkpoint: str | None = None) -> RunnableConfig:
-    """Return what names a thread to LangGraph, at its newest checkpoint or at another."""
+    """Return the LangGraph config for a thread, at the given or the newest checkpoint."""
     at = {"checkpoint_ns": "", "checkpoint_id": checkpoint} if checkpoint else {}
     return {"configurable": {"thread_id": thread.id, **at}}
 
@@ -299,7 +293,7 @@ def _thread_name(msg: Message) -> str:
 
 
 def _resuming(answers: dict[str, Any]) -> Any:
-    """Return the input by which a graph goes on, with the answers to its interrupts."""
+    """Return the input that resumes a graph with the answers to its interrupts."""
     from langgraph.types import Command
 
     from vgd_kernel.features.ai.graphs.written import PAUSE

@@ -1,4 +1,4 @@
-"""A graph that was written in Python, as the program of a ``langgraph`` node."""
+"""Loads and runs a LangGraph graph that is defined in Python code."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ class WrittenProgram:
     async def run(
         self, input: Any, config: RunnableConfig, durability: Durability, msg: Message
     ) -> dict[str, Question]:
-        """Run the graph and send its final state; those who follow the message hear its models."""
+        """Run the graph and send its final state; stream model output to subscribers."""
         if input is None or isinstance(input, Command):
             await self._check_steps(config)
         config = {**config, "configurable": self._configurable(msg) | config["configurable"]}
@@ -136,13 +136,13 @@ class WrittenProgram:
             f"msg.context is {context!r:.80}; expected a plain object (a dict) with the fields of "
             f"{schema.__name__}."
         )
-        if defaults:  # they would silently stand in for what the message meant
+        if defaults:  # the defaults would silently replace the intended context
             raise FlowError(text)
         self._ctx.log(f"{text} The graph runs without a context.", level="warn")
         return None
 
     def _configurable(self, msg: Message) -> dict[str, Any]:
-        """Return the node's configurable, extended by that of a message and by who sent it."""
+        """Return the node's configurable, extended by the message's and its caller."""
         own = {} if msg.get("configurable") is None else msg["configurable"]
         if not isinstance(own, dict):
             raise FlowError(f"msg.configurable is {own!r:.80}; expected an object.")
@@ -200,7 +200,6 @@ class WrittenProgram:
         )
 
     def node_of(self, name: str) -> str:
-        """Return the name of a node of the graph."""
         return name
 
     def shown(self, values: Any) -> Any:

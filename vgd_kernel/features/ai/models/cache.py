@@ -12,11 +12,11 @@ from typing import Any
 from vgd_kernel.features.ai.chat_models import Reply
 
 MOST_ANSWERS = 2_000
-"""A few megabytes; the one that was used longest ago goes first."""
+"""The size of the process-wide LRU cache of model responses: a few megabytes."""
 
 
 def cache_key(*request: Any) -> str:
-    """Return the digest of all that decides an answer."""
+    """Return a digest of everything that determines a response."""
     return hashlib.sha256(json.dumps(request, sort_keys=True, default=repr).encode()).hexdigest()
 
 
@@ -24,7 +24,6 @@ class AnswerCache:
     """Replies by `cache_key`. Runs on different threads may share it."""
 
     def __init__(self) -> None:
-        """Begin empty."""
         self._replies: OrderedDict[str, tuple[float, Reply]] = OrderedDict()
         self._lock = threading.Lock()
 
@@ -38,7 +37,6 @@ class AnswerCache:
         return copy.deepcopy(reply)
 
     def put(self, key: str, reply: Reply, now: float) -> None:
-        """Store a reply."""
         with self._lock:
             self._replies[key] = now, copy.deepcopy(reply)
             self._replies.move_to_end(key)

@@ -1,4 +1,4 @@
-"""The client that a chat model node shares: cache, budget, a place, the request, retries."""
+"""The client of a chat model node: cache, budget, concurrency limit, retries and fallback."""
 
 from __future__ import annotations
 
@@ -67,13 +67,10 @@ class Client:
     def __init__(
         self, ctx: Context, settings: ModelSettings, cache: AnswerCache, budgets: Collection[Budget]
     ) -> None:
-        """Begin to load the libraries.
+        """Start loading the provider's libraries in a thread.
 
-        Args:
-            ctx: Of the chat model node.
-            settings: Complete ones.
-            cache: The answers of this process.
-            budgets: Those of all chat models of the run; a live view.
+        ``settings`` must be completed, and ``budgets`` is a live view of the budgets of all chat
+        models in the run.
         """
         self._guard = guard_of(ctx.service)
         self.at_once = settings.at_once
@@ -201,11 +198,11 @@ class Client:
             self._sees_tools = True
 
     async def _ignores_tools(self) -> bool:
-        """Tell whether the model never sees tools.
+        """Return whether the model never sees tools.
 
-        A chat template without tools drops them silently, and each server has its own way to show
-        its template, or none. But all count tokens: a prompt that is no longer with a tool than
-        without it does not hold the tool, unless the server's count is wrong.
+        A chat template without tool support drops them silently, and servers have no common way to
+        show their template. All of them count tokens, however: if a tool does not lengthen the
+        prompt, it is not in the prompt, unless the server's count is wrong.
         """
         if not is_compatible(self._settings):
             profile = (await asyncio.shield(self._loading)).model.profile or {}
@@ -237,7 +234,7 @@ class Client:
         on_text: Callable[[str], None] | None = None,
         retried: Collection[str] = failures.TRANSIENT,
     ) -> tuple[Reply, Request]:
-        """Ask until there is an answer, or no point in asking again."""
+        """Send the request, retrying until it succeeds or fails permanently."""
         connection, settings = await asyncio.shield(self._loading), self._settings
         self._need_price()
         spent, attempts = Usage(), count()
@@ -362,12 +359,12 @@ class Client:
             )
 
     async def _close(self) -> None:
-        with suppress(FlowError):  # those who asked have reported it
+        with suppress(FlowError):  # callers have already reported it
             await (await self._loading).resources.aclose()
 
 
 def _is_worth_repeating(reply: Reply, schema: Mapping[str, Any] | None) -> bool:
-    """Tell whether a reply is usable; a cached failure would defeat every further try."""
+    """Return whether a reply is usable; a cached failure would defeat every retry."""
     try:
         if schema is not None:
             Validator(schema).read(reply.text)

@@ -1,4 +1,4 @@
-"""What the connections to all providers share."""
+"""The base class of provider adapters, which wraps a LangChain chat model."""
 
 from __future__ import annotations
 

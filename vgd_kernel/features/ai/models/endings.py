@@ -1,4 +1,4 @@
-"""Decides whether an answer is complete. An ending that is not known to be good is an error."""
+"""Finish reasons: any reason that is not known to be good is an error."""
 
 from __future__ import annotations
 

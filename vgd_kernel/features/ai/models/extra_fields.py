@@ -1,4 +1,4 @@
-"""Fields that a server adds to OpenAI's format, and expects back: reasoning and signatures."""
+"""Preserves the reasoning and signature fields that servers add to OpenAI's format."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Why a request to a model failed, in words for the flow's author, and whether to try again."""
+"""Translates provider exceptions into `ModelError` messages and codes, and retry delays."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from vgd_kernel.model.secrecy import SHOWN, redact
 from vgd_kernel.system.retry import backoff_s, parse_retry_after
 
 TRANSIENT = frozenset({"unreachable", "rate-limit", "server", "cut"})
-"""Codes that are worth another try. A time-out is not: a slow model would only get more to do."""
+"""Retryable codes. A timeout is not retried, because that would add load to a slow model."""
 
 FIRST_DELAY_S, LONGEST_DELAY_S = 0.5, 30.0
 LONGEST_DETAIL = 300
@@ -36,14 +36,14 @@ _BAD_KEY = re.compile(
 )
 _FILTERED = re.compile(r"content_filter|content.(management.)?policy|was flagged|Exists Risk", re.I)
 _STREAM_STATUS = {"throttlingException": 429, "validationException": 400}
-"""Of the errors that Bedrock sends within a stream."""
+"""The HTTP status for each error that Bedrock sends within a stream."""
 
 
 class StatusError(Exception):
     """A provider's error for which its library has no class."""
 
     def __init__(self, status: int, text: str, response: Any = None) -> None:
-        """Keep them under the names that OpenAI's SDK uses."""
+        """Use the attribute names of OpenAI's SDK."""
         super().__init__(text)
         self.status_code, self.body, self.response = status, text, response
 
@@ -116,7 +116,7 @@ def explain(error: Exception, settings: ModelSettings) -> ModelError:
 
 
 def is_bad_request(error: Exception) -> bool:
-    """Tell whether the provider, or its library, objects to what a request contains."""
+    """Return whether the provider or its library rejected the request's content."""
     return _status(error) in (400, 422) or type(error) in (ValueError, TypeError)
 
 
@@ -173,12 +173,7 @@ def ignores_tools(settings: ModelSettings) -> ModelError:
 
 
 def retry_after_s(error: Exception, now: float) -> float | None:
-    """Return how long the provider asks to be left alone (RFC 9110, 10.2.3); None if it does not.
-
-    Args:
-        error: What its library raised.
-        now: Seconds of the epoch.
-    """
+    """Return the ``Retry-After`` delay (RFC 9110, 10.2.3), if any; ``now`` is epoch seconds."""
     headers: Mapping[str, str] = {}
     for cause in _causes(error):
         response = getattr(cause, "response", cause)
@@ -216,7 +211,7 @@ def _is_unconnected(error: BaseException) -> bool:
 
 
 def detail(error: BaseException, settings: ModelSettings) -> str:
-    """Return the provider's own words on one line, without secrets."""
+    """Return the provider's error message on one line, without secrets."""
     body: Any = getattr(error, "body", None) or getattr(error.__cause__, "details", None)
     with suppress(ValueError, TypeError):
         body = json.loads(body)

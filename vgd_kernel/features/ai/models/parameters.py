@@ -1,4 +1,4 @@
-"""The parameters of a request, and which of them a model's error rejects."""
+"""The parameters of a model request, and detection of those that a provider rejects."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ _STALE_SIGNATURE = re.compile(r"(invalid|corrupted).{0,12}signature", re.I)
 
 @dataclass(frozen=True, slots=True)
 class Parameters:
-    """What a request has besides turns and tools; None is not sent.
+    """The request parameters other than turns and tools; None values are not sent.
 
     Attributes:
         earlier_reasoning: Whether turns before the last question go back with their reasoning.

@@ -1,4 +1,4 @@
-"""What tokens cost: by the prices in the form, or else by the list that genai-prices ships."""
+"""Token costs come from the prices in the form, or else from the genai-prices list."""
 
 from __future__ import annotations
 

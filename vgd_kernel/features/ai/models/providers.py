@@ -1,4 +1,4 @@
-"""What differs between providers: addresses, keys, and the settings that they support."""
+"""Validates and completes model settings for each provider: URL, key and supported options."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ NO_KEY = "none"
 
 
 def is_compatible(settings: ModelSettings) -> bool:
-    """Tell whether it is somebody else's server with OpenAI's API, most often a local one."""
+    """Return whether the provider is an OpenAI-compatible server, usually a local one."""
     return settings.provider in ("compatible", "ollama", "lmstudio", "vllm", "llamacpp")
 
 

@@ -15,7 +15,6 @@ class ThinkFilter:
     """Removes a leading ``<think>`` block from streamed text, wherever the chunks are split."""
 
     def __init__(self) -> None:
-        """Begin before the first chunk."""
         self._held = ""
         self._is_answering = False
 

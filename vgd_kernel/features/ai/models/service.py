@@ -1,4 +1,4 @@
-"""The service behind chat model nodes."""
+"""Implements the `ChatModels` service: creates model clients and lists a provider's models."""
 
 from __future__ import annotations
 
@@ -21,7 +21,6 @@ class Models:
     """Implements `vgd_kernel.features.ai.chat_models.ChatModels`."""
 
     def __init__(self) -> None:
-        """Begin with an empty cache."""
         self._cache = AnswerCache()
         self._budgets: dict[str, dict[str, Budget]] = {}  # by run, then by node
 

@@ -1,7 +1,7 @@
-"""What the models of a flow have used, and the budgets that stop them.
+"""Computes the cost of model responses, tracks a flow's spending, and enforces its budgets.
 
-The sums are in the flow's global context, so they outlive a restart and follow a deployment as all
-context does. Deleting them there starts the count again.
+The totals are in the flow's global context, so they survive restarts and move with a deployment.
+Deleting them there resets the count.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""One request to a model. It always streams, so that a slow model is told from a dead one."""
+"""Reads a model's streamed response into a `Reply`, and checks its finish reason.
+
+Requests always stream, so that a slow model can be distinguished from a dead one.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,6 @@ class Request:
     """
 
     def __init__(self, settings: ModelSettings, turns: Sequence[Turn]) -> None:
-        """Take what is asked."""
         self._settings = settings
         self._turns = turns
         self._chunks: list[Any] = []
@@ -71,7 +73,7 @@ class Request:
         return reply
 
     def is_prompt_cut(self, turns: Sequence[Turn]) -> bool:
-        """Tell whether Ollama read fewer tokens than the turns must have, its only sign of that."""
+        """Return whether Ollama truncated the prompt; a low token count is the only sign."""
         whole = self._whole()
         fingerprint = whole.response_metadata.get("system_fingerprint", "")
         if self._settings.provider != "ollama" and "ollama" not in fingerprint:
@@ -82,7 +84,7 @@ class Request:
         return fewest > SMALLEST_CONTEXT and 0 < read < fewest
 
     def usage(self) -> Usage:
-        """Return what the chunks so far have taken: a broken answer is paid for, too."""
+        """Return the usage of the chunks so far; an incomplete response is billed too."""
         return self._usage(self._whole()) if self._chunks else Usage()
 
     def _whole(self) -> Any:

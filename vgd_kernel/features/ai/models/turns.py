@@ -1,4 +1,4 @@
-"""A conversation as one provider takes it."""
+"""Converts a conversation to the LangChain messages that a given provider accepts."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _NEED_IMAGE_DATA = ("bedrock", "gemini", "ollama")
 
 
 def author_of(settings: ModelSettings) -> str:
-    """Return what marks a model's turns: another model would reject their signatures."""
+    """Return the tag of a model's turns; another model would reject their signatures."""
     return f"{settings.provider}:{settings.model}"
 
 

@@ -1,8 +1,8 @@
-"""A conversation as a test case of its flow; see `vgd_kernel.model.cases`.
+"""Records a conversation as a test case of its flow; see `vgd_kernel.model.cases`.
 
-While a turn is answered, `Steps` notes what each model was asked and gave, what people answered,
-and what left by *chat out*. In the case, people and (unless it is *live*) models are stubs that
-give the same again, and everything between them must lead to the same messages.
+During a turn, `StepRecorder` records each model's input and output, human answers, and the messages
+that reach *chat out*. The case replays human answers and (unless it is *live*) model outputs as
+stubs, and expects the nodes between them to produce the same messages.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.type_names import builtin_type
 
 MOST_RECORDED_CHARACTERS = 200_000
-"""Of one property as JSON; a larger one does not belong into a flow file."""
+"""The limit for one property as JSON; a larger one does not belong in a flow file."""
 
 _NOT_REPLAYED = frozenset({"_msgid", "chat", "history", "images", "piece", "session", "usage"})
 
@@ -30,7 +30,7 @@ def _recorded(msg: Mapping[str, Any]) -> Json:
 
 
 def _expected(payload: Any) -> Json:
-    """Return what must arrive again; of passages not the scores, which differ between machines."""
+    """Return the expected message, without passage scores, which differ between machines."""
     keys = ("citation", "text")
     if isinstance(payload, list) and all(
         isinstance(each, Mapping) and each.keys() >= set(keys) for each in payload
@@ -40,10 +40,9 @@ def _expected(payload: Any) -> Json:
 
 
 class Steps:
-    """Writes `ChatTurn.steps`. What an agent's tools do is part of the agent's step."""
+    """Records `ChatTurn.steps`. An agent's tool calls are part of the agent's step."""
 
     def __init__(self, steps: list[Json], configs: Mapping[str, Node]) -> None:
-        """Take the list to write to, and the nodes of the run."""
         self._steps = steps
         self._configs = configs
         self._before: dict[str, Message] = {}
@@ -56,14 +55,14 @@ class Steps:
         return next(filter(None, map(self._unfinished, agents)), None)
 
     def began(self, node: str, msg: Message) -> None:
-        """Note what a model is asked; an agent that goes on after an approval has its step."""
+        """Record a model's input; an agent that resumes after approval keeps its step."""
         if self._unfinished(node) is None and self._agent() is None:
             self._before[node] = dict(msg)
             got = _expected(msg.get("payload"))
             self._steps.append({"node": node, "kind": "model", "got": got})
 
     def ended(self, node: str, msg: Message) -> bool:
-        """Note what it changed in the message; tell whether it is a step of its own."""
+        """Record the changed message properties; return whether the node has its own step."""
         step = self._unfinished(node)
         if step is not None:
             before = self._before.pop(node, {})

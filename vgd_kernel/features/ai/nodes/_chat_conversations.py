@@ -56,18 +56,16 @@ class StoreError(FlowError):
 
 
 class Conversations:
-    """What a *chat in* node shares with *chat out* nodes and with those who chat.
+    """The chat state that a *chat in* node shares with *chat out* nodes and chat clients.
 
     Attributes:
-        ctx: Of the node.
-        config: Of the node.
-        answering: The open turns by id, and those whose end is not written yet.
-        beginning: Conversations whose next turn is just being written.
-        url: Of the page; empty when there is none.
+        answering: The open turns by ID, and finished ones that are not stored yet.
+        beginning: Conversations whose next turn is being stored.
+        url: The chat page's URL; empty when there is none.
     """
 
     def __init__(self, ctx: Context, config: ChatIn) -> None:
-        """Touch no file before somebody chats."""
+        """No file is opened until the first message."""
         self.ctx = ctx
         self.config = config
         self.answering: dict[str, Answering] = {}
@@ -138,7 +136,7 @@ class Conversations:
         return passages_of([*stored, (new.name, new.passages)] if new else stored)
 
     def takes_documents(self, *, is_visitor: bool) -> bool:
-        """Tell whether documents can be attached; by default, only the owner's, for *retrieve*."""
+        """Return whether uploads are allowed; by default, the owner's if *retrieve* follows."""
         if is_visitor or self.config.documents != "auto":
             return self.config.documents == "always"
         reached, ahead = {self.ctx.id}, [self.ctx.id]
@@ -157,7 +155,7 @@ class Conversations:
         visitor: str | None,
         id: str,
     ) -> list[ChatTurn]:
-        """Return what stored turns are now; ``read`` is the method of the store that finds them."""
+        """Return the current state of the turns that the store method ``read`` selects."""
         live = dict(self.answering)  # one may end, and be written, while the store is read
         stored = await self.stored(read, visitor, id)
         return [
@@ -178,7 +176,7 @@ class Conversations:
         return answering
 
     def _current(self, turn: ChatTurn) -> ChatTurn:
-        """Return what a stored turn is now; one that waited through a restart goes on waiting."""
+        """Return a stored turn's current state; one that was waiting survives a restart."""
         if turn.is_open and turn.id not in self.answering:
             asked = {question.id for question in self.ctx.open_questions()}
             if any(question["id"] in asked for question in turn.questions):
@@ -191,7 +189,7 @@ class Conversations:
         return answering.turn
 
     async def finish(self, id: str, node: str, msg: Message) -> None:
-        """End a turn with what reached a *chat out* node, unless it has ended."""
+        """Finish an open turn with the message that reached a *chat out* node."""
         if id not in self.answering:
             for turn in await self.stored(ChatStore.turn, None, id):
                 if turn.is_open and id not in self.answering:
@@ -201,7 +199,7 @@ class Conversations:
             answering.finish(node, msg)
 
     async def write(self, turn: ChatTurn) -> None:
-        """Write what a turn is now."""
+        """Store a turn's current state."""
         is_over = not turn.is_open
         await self.stored(ChatStore.save, turn.id, turn.rating, turn.to_text())
         if is_over:
@@ -257,18 +255,12 @@ class Conversations:
             await self.write(answering.turn)
 
 
-# A turn while the flow works on it: hears its pieces, questions and errors, until it ends.
-#
-# It ends when its message reaches a *chat out* node; in a flow without one, when a node has written
-# a whole answer. It also ends by an error that nobody catches, by Stop, and by silence. While the
-# person is asked something, no time runs out.
-
-
 class Answering:
-    """Follows one open turn; a `vgd_kernel.model.witness.Witness` of its message.
+    """Tracks an open turn by observing its message's chunks, questions and errors.
 
-    Attributes:
-        turn: What is known so far.
+    The turn finishes when its message reaches a *chat out* node or, in a flow without one, when a
+    node has written a complete response. An uncaught error, Stop or inactivity also ends it. The
+    timeout is paused while a question is open.
     """
 
     def __init__(
@@ -280,7 +272,7 @@ class Answering:
         timeout_s: float,
         streams: bool,
     ) -> None:
-        """Begin to listen; ``save`` is called when the turn waits, goes on or ends."""
+        """Start observing; ``save`` is called when the turn pauses, resumes or finishes."""
         self.turn = turn
         self._ctx = ctx
         self._save = save
@@ -297,13 +289,13 @@ class Answering:
         self._touch()
 
     async def change_after(self, revision: int, wait_s: float) -> None:
-        """Return when the turn is newer than a revision, or the time is over."""
+        """Wait until the turn is newer than a revision, or the time is up."""
         if self.turn.revision <= revision and self.turn.is_open:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(wait_s):
                     await self._changed.wait()
 
-    # What the flow does
+    # Flow events
 
     def began(self, node: str, msg: Message) -> None:
         """Note what a model is asked."""
@@ -356,7 +348,7 @@ class Answering:
         self._steps.left(node, msg)
         self.end("done")
 
-    # What the person is asked
+    # Questions to the user
 
     def _ask(self, question: Mapping[str, Any]) -> None:
         details = question.get("details")
@@ -399,7 +391,7 @@ class Answering:
     # The end
 
     def end(self, state: State, error: str = "") -> None:
-        """End the turn; what the flow still does for one that was stopped is given up."""
+        """Finish the turn; if it was stopped, cancel the flow's remaining work."""
         if not self.turn.is_open:
             return
         self.turn.error = detail_text(error)
@@ -422,7 +414,7 @@ class Answering:
         self._save(self.turn)
 
     def _touch(self) -> None:
-        """Wake those who watch, and begin the time of silence anew."""
+        """Wake the watchers and restart the inactivity timer."""
         self.turn.revision += 1
         self._changed.set()
         self._changed = asyncio.Event()

@@ -1,4 +1,4 @@
-"""What a chat asks of a *chat in* node, from the canvas, a cell, Python or the page."""
+"""The chat operations of a *chat in* node, for the canvas, notebooks and the chat page."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ IMAGE_BYTES = 3_000_000
 """Largest image; as base64 it stays below the 5 MB that Anthropic takes."""
 
 MOST_TURNS = 200
-"""Of one conversation, which is sent whole when it is opened."""
+"""The limit for one conversation, which is sent in full when it is opened."""
 
 LONGEST_WAIT_S = 20.0
-"""Of `ChatDesk.watch`; canvases and many proxies give up after 30 s."""
+"""The limit for `ChatBackend.watch`; canvases and many proxies time out after 30 s."""
 
 READING = ("about", "conversations", "image", "turns", "watch")
 DOING = ("delete", "rate", "reply", "say", "stop")
 OF_OWNER = ("case", "ratings")
-"""Questions that only read, and that the page does not have."""
+"""Read-only operations that the chat page cannot use."""
 
 _BUSY = "A response is still being generated in this conversation. Wait for it, or stop it."
 _IMAGE = re.compile(r"data:image/(?:png|jpeg|gif|webp);base64,")
@@ -41,15 +41,15 @@ _TYPES = {"str": (str,), "bool": (bool,), "int": (int,), "float": (int, float)}
 
 
 class ChatDesk:
-    """The questions of one person. A visitor of the page has only their own conversations."""
+    """The chat operations of one user. A page visitor sees only their own conversations."""
 
     def __init__(self, chat: Conversations, visitor: str | None = None) -> None:
-        """Take the node's conversations, and who asks; None for those who own the flow."""
+        """``visitor`` is None for the flow's owners."""
         self._chat = chat
         self._visitor = visitor
 
     def question(self, name: str) -> Callable[..., Awaitable[Any]]:
-        """Return what answers a question; it checks the arguments, which come from outside."""
+        """Return the handler of an operation, which validates its untrusted arguments."""
         method = getattr(self, name)
         signature = inspect.signature(method)
 
@@ -69,7 +69,7 @@ class ChatDesk:
         return checked
 
     async def about(self) -> Json:
-        """Return how the chat presents itself, and its limits."""
+        """Return the chat's title, greeting and limits."""
         config, ctx = self._chat.config, self._chat.ctx
         return {
             "title": config.name or str(ctx.env("NR_FLOW_NAME") or "Chat"),
@@ -100,7 +100,7 @@ class ChatDesk:
         return await self._chat.stored(ChatStore.image, (await self._turn(turn)).id)
 
     async def ratings(self) -> list[Json]:
-        """Return the turns that have a thumb, of all conversations."""
+        """Return the rated turns of all conversations."""
         return [turn.view() for turn in await self._chat.stored(ChatStore.rated)]
 
     async def case(self, conversation: str, name: str, live: bool = False) -> Json:
@@ -146,7 +146,7 @@ class ChatDesk:
             chat.beginning.discard(id)
 
     async def stop(self, turn: str) -> Json:
-        """Give a turn up; what was written so far stays."""
+        """Stop a turn, keeping its partial response."""
         current = await self._turn(turn)
         if (answering := self._chat.answering.get(turn)) is not None:
             answering.end("stopped")
@@ -179,7 +179,7 @@ class ChatDesk:
         return self._view(current)
 
     async def delete(self, conversation: str) -> None:
-        """Delete a conversation, with its thumbs and files, and what models remember of it."""
+        """Delete a conversation with its ratings, files and model memory."""
         if turns := await self._turns(conversation):
             await self.stop(turns[-1].id)
             await self._chat.stored(ChatStore.delete, conversation)

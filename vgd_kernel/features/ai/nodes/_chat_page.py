@@ -1,10 +1,10 @@
-"""The chat as a page: an ASGI application with one address.
+"""Serves the standalone chat page as an ASGI application with a single URL.
 
-GET gives one document with its script and styles inside; POST to the same address asks a question
-of `ChatDesk`. So the page knows no path of its own, and works wherever a proxy puts it.
+GET returns one document with inline script and styles; POST to the same URL calls a `ChatBackend`
+operation. The page uses no other path, so it works behind any proxy prefix.
 
-A browser makes up a secret, keeps it in its local storage and sends it in a header; conversations
-belong to its hash. Unlike a cookie it reaches no other port of the host, and pages of other origins
+The browser generates a secret, keeps it in local storage and sends it in a header; conversations
+belong to its hash. Unlike a cookie, it is not sent to other ports of the host, and other origins
 cannot send the header, since no preflight is granted.
 """
 
@@ -29,10 +29,10 @@ from vgd_kernel.system.http import RateLimiter, TooLargeError, read_all
 
 PER_MINUTE_OF_ONE = 20
 PER_MINUTE_OF_ALL = 120
-"""Messages; anybody can be a new visitor, so only the second limit holds against a script."""
+"""Message limits; anyone can become a new visitor, so only the total stops a script."""
 
 MOST_REQUESTS = 256
-"""Under way at a time; each open answer holds one."""
+"""The limit of concurrent requests; each open response holds one."""
 
 BODY_S = 30.0
 """Longest time that a request may take to arrive."""
@@ -57,7 +57,7 @@ _DOCUMENT = (
 
 
 class _RefusedError(FlowError):
-    """A request is refused with a status of its own."""
+    """A rejected request, with its HTTP status."""
 
     def __init__(self, status: int, text: str) -> None:
         super().__init__(text)
@@ -87,7 +87,6 @@ class ChatPage:
     """Serves the page of one *chat in* node."""
 
     def __init__(self, chat: Conversations) -> None:
-        """Take the node's conversations."""
         self._chat = chat
         self._rate_of_one = RateLimiter(PER_MINUTE_OF_ONE, strict=True)
         self._rate_of_all = RateLimiter(PER_MINUTE_OF_ALL, strict=True)
@@ -102,7 +101,6 @@ class ChatPage:
         return 12 * config.most_characters + file_bytes * 4 // 3 + 4096
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
-        """Serve one request."""
         if scope["type"] != "http":
             await send({"type": "websocket.close"})
             return

@@ -1,4 +1,4 @@
-"""The conversations of a chat in an SQLite file. All calls on one thread, beside the flow."""
+"""Stores a chat's conversations in SQLite. All calls run on one background thread."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, Json
 from vgd_kernel.system.sqlite import connect
 
 MOST_OF_VISITORS = 2_000
-"""Conversations of the page; strangers cannot fill the disk. The oldest go, rated ones last."""
+"""Limits visitor conversations, to protect the disk. The oldest go first, rated ones last."""
 
 MOST_IMAGE_BYTES = 256 * 2**20
-"""Of all images in the file, and likewise of all documents; the oldest go, and their turns stay."""
+"""The limit for all images, and separately for all documents. Eviction keeps the turns."""
 
 MOST_LISTED = 200
 
@@ -46,7 +46,6 @@ class ChatStore:
     """
 
     def __init__(self, file: Path, node: str) -> None:
-        """Take the file and the id of the node."""
         self._file = file
         self._node = node
         self._connection: sqlite3.Connection | None = None
@@ -65,7 +64,6 @@ class ChatStore:
         return self._open().execute(query, {"node": self._node, **values}).fetchall()
 
     def close(self) -> None:
-        """Close the file."""
         if self._connection is not None:
             self._connection.close()
 
@@ -95,7 +93,7 @@ class ChatStore:
         return bool(self._turns("json_extract(record, '$.is_untrusted')", visitor=visitor))
 
     def rated(self) -> list[ChatTurn]:
-        """Return the turns that have a thumb, of all conversations."""
+        """Return the rated turns of all conversations."""
         return self._turns("t.rating != 0", visitor=None)
 
     def _turns(self, condition: str, **values: Any) -> list[ChatTurn]:
@@ -143,7 +141,7 @@ class ChatStore:
                 )
 
     def save(self, id: str, rating: int, record: str) -> None:
-        """Write what a turn is now; nothing when it was deleted meanwhile."""
+        """Update a turn, unless it was deleted in the meantime."""
         with self._open() as connection:
             query = "UPDATE turns SET rating = ?, record = ? WHERE id = ?"
             connection.execute(query, (rating, record, id))

@@ -1,4 +1,4 @@
-"""One turn of a chat: a message of the person and all that the flow did for it, as plain data."""
+"""The record of one chat turn: the user's message, the response, tool calls and sources."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ MOST_ANSWER_CHARACTERS = 200_000
 """Some 50,000 tokens; a longer answer is cut in the chat, not in the flow."""
 
 MOST_DETAIL_CHARACTERS = 4_000
-"""Of a tool's arguments and result, a source's text and an error."""
+"""The limit for a tool's arguments and result, a source's text and an error."""
 
 MOST_DETAILS = 100
 """Tool calls, and sources, of one turn."""
 
 MOST_EXCHANGES = 20
-"""Of ``msg.history``."""
+"""The limit for ``msg.history``."""
 
 HIDDEN_ERROR = "The flow could not respond. Try again later."
 
@@ -125,7 +125,7 @@ class ChatTurn:
         self.is_untrusted |= bool(self.sources or msg.get("untrusted"))
 
     def add_usage(self, usage: Any) -> None:
-        """Add what a model's answer took."""
+        """Add the tokens and cost of a model response."""
         for key in ("input_tokens", "output_tokens", "cost") if isinstance(usage, Mapping) else ():
             amount = usage.get(key)
             if isinstance(amount, (int, float)) and 0 <= amount < float("inf"):

@@ -1,4 +1,4 @@
-"""A document on its way into a chat: its limits, and reading it off the event loop."""
+"""Reads documents that are uploaded to a chat, off the event loop and within size limits."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ DOCUMENT_BYTES = 5_000_000
 """Largest file; as base64 it fits a WebSocket message of Jupyter."""
 
 MOST_CHARACTERS, MOST_PASSAGES = 500_000, 2_000
-"""Of all documents of a conversation; each of its messages carries them."""
+"""Limits for all documents of a conversation, since each of its messages carries them."""
 
 READ_S = 25.0
 """Canvases and many proxies give up after 30 s."""
@@ -27,7 +27,6 @@ class Uploads:
     """Reads the documents of one chat, two at a time."""
 
     def __init__(self, ctx: Context) -> None:
-        """Take the context of the *chat in* node."""
         self._ctx = ctx
         self._readers = asyncio.Semaphore(2)
 

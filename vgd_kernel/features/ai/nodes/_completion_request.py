@@ -1,4 +1,4 @@
-"""A request in the format of OpenAI's chat completions, as a message of a flow."""
+"""Parses an OpenAI chat completions request into a flow message."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A chat flow as OpenAI's chat completions API: an ASGI application.
+"""Serves a chat flow through OpenAI's chat completions API, as an ASGI application.
 
 A client is a visitor of the chat, with a visitor's limits. It sends its history with each request,
 so each request is a conversation of one turn.
@@ -75,7 +75,6 @@ class CompletionsApi:
     """Serves ``chat/completions`` and ``models``."""
 
     def __init__(self, chat: Conversations, key: str) -> None:
-        """Take the node's conversations and the key that clients must send."""
         self._chat = chat
         self._desk = ChatDesk(chat, _VISITOR)
         self._authorization = f"Bearer {key}".encode()
@@ -84,7 +83,6 @@ class CompletionsApi:
         self._has_untrusted: bool | None = None
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
-        """Serve one request."""
         if scope["type"] != "http":
             await send({"type": "websocket.close"})
             return
@@ -236,7 +234,7 @@ class CompletionsApi:
         return "length" if is_cut else "stop", usage if has_details else None
 
     def _is_unedited(self) -> bool:
-        """Tell whether what a model writes is the answer: a stream cannot take text back."""
+        """Return whether model output is the final response; a stream cannot retract text."""
         ctx = platform(self._chat.ctx)
         for id, config in self._downstream():
             type = builtin_type(config)

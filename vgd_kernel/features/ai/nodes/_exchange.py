@@ -1,4 +1,4 @@
-"""One question of a session on its way to the answer; shared by the chat and agent nodes."""
+"""One question-and-answer exchange with a model, shared by the chat and agent nodes."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from vgd_kernel.model.tools import Tool
 
 @dataclass(slots=True)
 class Exchange:
-    """Plain data, so that it can wait for a person.
+    """An exchange in progress, as plain data so that it can be stored during an approval.
 
     Attributes:
         history: The earlier exchanges of the session.

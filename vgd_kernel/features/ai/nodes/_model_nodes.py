@@ -1,4 +1,4 @@
-"""What the nodes that ask a model have in common: fields, a handler, a status."""
+"""Form fields, the message handler and status reporting for nodes that call a model."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.pieces import END, piece_of
 
 MESSAGES_PER_PLACE = 4
-"""Messages in work for each request that the model takes: some wait for a tool or their session."""
+"""Concurrent messages per model request slot, since some wait for a tool or a session."""
 
 
 COLOR = "#C7B8EA"
@@ -39,7 +39,7 @@ def system_field(title: str = "Instructions") -> Any:
 
 
 def stream_field() -> Any:
-    """Declare whether pieces leave by the output."""
+    """Declare whether chunks are sent to the output."""
     text = "For http response and websocket out. The chat and run.pieces() always stream."
     return Field(default=False, title="Stream the response in chunks", description=text)
 
@@ -57,7 +57,7 @@ def in_order_field(*, default: bool) -> Any:
 
 
 def is_whole(msg: Message) -> bool:
-    """Tell whether a message is more than a piece of an earlier answer; it is no piece after."""
+    """Return whether a message is complete, not a chunk; strips a final chunk's marker."""
     piece = piece_of(msg)
     if piece is not None and piece.kind == END:
         del msg["piece"]
@@ -67,7 +67,7 @@ def is_whole(msg: Message) -> bool:
 def handler(
     ctx: Context, client: ModelClient, work: Callable[[Message], Awaitable[Any]], *, in_order: bool
 ) -> Receive:
-    """Return the handler that works on several whole messages at once."""
+    """Return a handler that processes complete messages concurrently."""
 
     async def reporting(msg: Message) -> Any:
         if not is_whole(msg):

@@ -1,6 +1,6 @@
-"""Conversations by ``msg.session``, in the node's state.
+"""Conversation memory for model nodes, keyed by ``msg.session`` and stored in the node's state.
 
-So they outlive edits of the node, and restarts and moves wherever the flow's state is kept.
+It survives edits of the node, and also restarts and moves if the flow's state is persisted.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.tool_context import own_session
 
 MOST_SESSIONS = 1_000
-"""Of one node; the one that has been silent longest is forgotten."""
+"""The limit per node; the least recently used session is evicted."""
 
 MOST_CHARACTERS = 400_000
-"""Of one session, about 100,000 tokens; older exchanges are forgotten."""
+"""The limit per session, about 100,000 tokens; older exchanges are dropped."""
 
 LONGEST_ID = 200
 
@@ -31,7 +31,7 @@ _KEY = f"{LASTING}session:"
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """What a session remembers.
+    """The stored exchanges of a session.
 
     Attributes:
         exchanges: Oldest first; each has the turns from a question to its answer.
@@ -69,7 +69,7 @@ class Sessions:
         ctx.offer("forget", self.forget)
 
     def turn(self, session: str) -> AbstractAsyncContextManager[Any]:
-        """Return what makes the questions of one session wait for the answers before them."""
+        """Return the lock that serializes the messages of one session."""
         return self._locks.setdefault(session, asyncio.Lock()) if session else nullcontext()
 
     def read(self, session: str) -> History:
@@ -124,12 +124,11 @@ class Sessions:
         await self._ctx.persist(_KEY + session, *stale)
 
     async def forget(self, session: str) -> None:
-        """Forget a session."""
         self._ctx.state.pop(f"{_KEY}{session}", None)
         await self._ctx.persist(f"{_KEY}{session}")
 
     def _keys(self) -> list[str]:
-        """Return the keys of the sessions, the one that has been silent longest first."""
+        """Return the state keys of the sessions, least recently used first."""
         state = self._ctx.state
         keys = (key for key in state if key.startswith(_KEY))
         return sorted(keys, key=lambda key: state[key]["used_s"])

@@ -1,4 +1,4 @@
-"""The parameters of a tool, read from the node that is wired to it."""
+"""Infers a tool's parameters from the node or Python function that is wired to it."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _TAKE_TEXT = {
     "retrieve": ("question", "Searches the documents for passages that answer a question."),
     "structured output": ("text", "Extracts data from a text."),
 }
-"""Types that take any payload but are made for a text: its name, and what a model is told."""
+"""The parameter name and tool description for node types that expect text."""
 
 _TYPING = ("Any", "Dict", "List", "Literal", "Optional", "Union")
 _TYPES = frozenset({"bool", "dict", "float", "int", "list", "str", *_TYPING})
@@ -44,7 +44,7 @@ _TYPES = frozenset({"bool", "dict", "float", "int", "list", "str", *_TYPING})
 
 @dataclass(frozen=True, slots=True)
 class Signature:
-    """What a node takes.
+    """The name, description and parameters of the node behind a tool.
 
     Attributes:
         schema: Of the tool's arguments, always an object.
@@ -62,7 +62,7 @@ class Signature:
     is_call: bool = False
 
     def overridden(self, json_schema: str, *, takes_payload: bool) -> Signature:
-        """Return it with the schema that a person wrote, or with a payload where it has nothing."""
+        """Apply the user's schema, or add a payload parameter if there is no other."""
         if json_schema.strip():
             return replace(self, schema=parse_schema(json_schema), first="", adapter=None)
         if takes_payload and not self.is_call and not self.schema.get("properties"):
@@ -225,9 +225,6 @@ def _definitions(module: ast.Module) -> dict[str, Any]:
             with suppress(ValueError, TypeError):  # it is no literal
                 names[ast.unparse(statement.targets[0])] = ast.literal_eval(statement.value)
     return names
-
-
-# Confined code behind a tool, cut down to what may be executed to learn its parameters.
 
 
 def declared(node: Node | None, policy: Policy) -> Node | None:

@@ -1,4 +1,4 @@
-"""Answers of a model that are JSON of a given shape."""
+"""Asks a model for JSON that matches a schema, with one retry after a validation error."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ ATTEMPTS = 2
 async def ask_for_json(
     client: ModelClient, ctx: Context, turns: Sequence[Turn], schema: Mapping[str, Any]
 ) -> tuple[Any, Usage]:
-    """Return the object of `ask_for_object`, and what it took."""
+    """Return the object from `ask_for_object`, and its usage."""
     value, reply = await ask_for_object(client, ctx, turns, schema)
     return value, reply.usage
 

@@ -1,4 +1,4 @@
-"""A message as turns of a conversation: its text, its images, and whether it can be trusted."""
+"""Converts messages and tool results to model input: text, images and the untrusted flag."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.model.table_values import own_list
 from vgd_kernel.system.encodings import marked_encoding
 
 MOST_CHARACTERS = 4_000_000
-"""Of one question: about a million tokens, the largest context that models have."""
+"""The limit for one question: about a million tokens, the largest model context."""
 
 MOST_IMAGES, MOST_IMAGE_BYTES = 20, 20 * 1024 * 1024
 """Per question, and per image; providers take about as much."""
@@ -82,7 +82,7 @@ def question_turn(msg: Message) -> Turn:
 
 
 def is_untrusted(msg: Message) -> bool:
-    """Tell whether a message holds retrieved text, which may try to give orders."""
+    """Return whether a message holds retrieved text, which may contain a prompt injection."""
     return bool(msg.get("untrusted") or msg.get(ATTACHED) or sources_of(msg))
 
 

@@ -54,13 +54,13 @@ from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.system.tasks import cancel_and_wait
 
 _APPROVED = f"{LASTING}approved:"
-"""Before the id of a question, in the state: the `Outcome` of the call that it approved."""
+"""State key prefix of a question's ID; the value is the `Outcome` of the approved call."""
 
 Call = dict[str, Any]
 """``id``, ``name`` and ``args``; ``malformed`` has the arguments' text when it is not JSON."""
 
 MOST_REPEATS = 3
-"""The same call with the same outcome this often, with nothing new in between, is a circle."""
+"""This many identical calls and outcomes, with nothing new in between, count as a loop."""
 
 MOST_AT_ONCE = 8
 """Read-only calls of one turn that run in parallel."""
@@ -176,7 +176,7 @@ class Agent(NodeWithCredentials):
         return object_schema(self.properties) if self.properties else None
 
     def start(self, ctx: Context) -> Receive:
-        """Check the model and the tools, and take up the approvals that were open."""
+        """Check the model and the tools, and restore open approvals."""
         client = model_client(ctx, self.model)
         loop = AgentLoop(ctx, client, self)
         serve_questions(ctx, self.url, self._credentials["token"], lambda q: q.node == ctx.id)
@@ -192,7 +192,7 @@ class Agent(NodeWithCredentials):
 
 @dataclass(slots=True)
 class Progress:
-    """How far an agent is with one question; plain data.
+    """An agent's progress on one question, as plain data.
 
     Attributes:
         trace: The question's ``traceparent``, which its calls carry on.
@@ -217,7 +217,7 @@ class AgentLoop:
     """Answers the messages of one agent node."""
 
     def __init__(self, ctx: Context, client: ModelClient, config: Agent) -> None:
-        """Take up the approvals that are open, or answered and not yet acted on."""
+        """Restore the approvals that are open, or answered but not yet acted on."""
         self._ctx = ctx
         self._client = client
         self._config = config
@@ -397,10 +397,10 @@ class AgentLoop:
         key: str,
         is_approved: bool,
     ) -> Outcome:
-        """Return what comes of the call that a person has decided on.
+        """Return the outcome of a call that the user has approved or declined.
 
-        The outcome is stored at once: a process that dies while the model reads it goes on from the
-        person's answer, and must not make the call again.
+        The outcome is persisted immediately: after a crash, the agent resumes from the user's
+        answer and must not repeat the call.
         """
         state, call = self._ctx.state, progress.pending[0]
         if key in state:
@@ -440,18 +440,18 @@ class AgentLoop:
         self._ctx.status(*(("yellow", "ring", f"{count} waiting for approval") if count else ()))
 
 
-# The tool calls of an agent: which may run, what the model is told, and when it circles.
+# Tool calls: validation, approval, results for the model, and loop detection.
 
 
 class CirclingError(FlowError):
-    """An agent does not get to an answer."""
+    """The agent is stuck in a loop or has used all its steps."""
 
     code = "circling"
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What came of a call, as plain data.
+    """The result of a tool call, as plain data.
 
     Attributes:
         record: The entry of ``msg.tools``.
@@ -467,7 +467,7 @@ class Outcome:
 
 
 def shown(call: Call) -> dict[str, Any]:
-    """Return a call as people see it."""
+    """Return the fields of a call that are displayed to users."""
     return {"id": call["id"], "name": call["name"], "args": call["args"]}
 
 
@@ -511,7 +511,7 @@ def next_calls(pending: list[Call], tools: Mapping[str, Tool]) -> list[Call]:
 async def make_call(
     call: Call, tools: Mapping[str, Tool], context: Message, *, is_untrusted: bool
 ) -> Outcome:
-    """Call a tool, in the context of the question; an agent behind it inherits the distrust."""
+    """Call a tool with the question's context; a nested agent inherits the untrusted flag."""
     if reason := objection(call, tools):
         return failed(call, reason)
     tool, mark = tools[call["name"]], {"untrusted": True} if is_untrusted else {}
@@ -535,10 +535,10 @@ async def make_call(
 
 
 def check_progress(records: list[dict[str, Any]]) -> None:
-    """Make sure that the last call is not one too many of its kind since the last new outcome.
+    """Detect a loop: the last call repeated too often since the last new outcome.
 
     Raises:
-        CirclingError: It is.
+        CirclingError: The agent is in a loop.
     """
     alike = [{**record, "id": ""} for record in records]
     newest = next(at for at in reversed(range(len(alike))) if alike.index(alike[at]) == at)

@@ -1,4 +1,4 @@
-"""``ask a person``: holds a message until somebody answers a question about it."""
+"""``ask a person``: holds a message until a user answers a question about it."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ class AskAPerson(NodeWithCredentials):
     url: str = url_field()
 
     def start(self, ctx: Context) -> Receive:
-        """Take up the questions of before, and ask one for each message."""
+        """Restore stored questions, and ask one for each message."""
         with field(ctx, "question"):
             render = compile_template(self.question, lambda name: UNDEFINED, escape=False)
         with field(ctx, "show"):

@@ -70,7 +70,6 @@ class Chat(Node):
     in_order: bool = shared.in_order_field(default=False)
 
     def start(self, ctx: Context) -> Receive:
-        """Ask for each message, as many at once as the model takes."""
         client, sessions = model_client(ctx, self.model), Sessions(ctx, self.memory)
 
         async def work(msg: Message) -> Message | None:

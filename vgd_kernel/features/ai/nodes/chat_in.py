@@ -1,4 +1,4 @@
-"""The chat in node: makes a message of what a person writes in a chat."""
+"""The chat in node: sends each message that a user types in a chat into the flow."""
 
 from __future__ import annotations
 
@@ -108,11 +108,10 @@ class ChatIn(NodeWithCredentials):
     documents: Literal["auto", "always", "never"] = Field(default="auto", title="Accept documents")
 
     def reach(self) -> Reach:
-        """Return its file."""
         return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
-        """Answer chats; a message that a test case hands in leaves as it is, unrecorded."""
+        """Serve the chat; a message from a test case passes through unrecorded."""
         from vgd_kernel.features.ai.nodes._chat_conversations import Conversations
         from vgd_kernel.features.ai.nodes._chat_desk import DOING, OF_OWNER, READING, ChatDesk
 
@@ -136,7 +135,7 @@ class ChatIn(NodeWithCredentials):
         path = "/" + self.page.strip().strip("/")
         try:
             ctx.on_close(server.add_app(path, ChatPage(chat)))
-        except FlowError as error:  # no error: the chat works without, as in a test beside a run
+        except FlowError as error:  # not fatal: a test may run beside a live run
             ctx.status("red", "ring", error.seen)
             ctx.log(f"The chat page is unavailable: {error}", level="warn")
         else:

@@ -37,8 +37,6 @@ class ChatOut(Node):
     matches_ids: ClassVar[bool] = True
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
-
         def origin(msg: Message) -> tuple[str, str] | None:
             """Return the chat in node and the turn; a message that was made anew has its id."""
             mark, id = msg.get("chat"), str(msg.get("_msgid", ""))

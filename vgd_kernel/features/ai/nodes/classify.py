@@ -70,7 +70,6 @@ class Classify(Node):
         return names
 
     def start(self, ctx: Context) -> Receive:
-        """Ask for each message, as many at once as the model takes."""
         client = model_client(ctx, self.model)
         try:
             names = self._names()

@@ -1,4 +1,4 @@
-"""The end of a wire inside a graph; placed by the platform."""
+"""The hidden graph step node, which reports a step's output to its ``langgraph`` node."""
 
 from __future__ import annotations
 
@@ -30,7 +30,6 @@ class GraphStep(Node):
     scope: list[str] = hidden_field([])
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         whole = platform(ctx)
 
         def receive(msg: Message) -> None:

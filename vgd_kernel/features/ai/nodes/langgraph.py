@@ -145,7 +145,7 @@ class LangGraph(NodeWithCredentials):
         return self.source != "drawn"
 
     def start(self, ctx: Context) -> Receive:
-        """Take up the threads of before."""
+        """Restore stored threads and return the handler."""
         settings = GraphSettings(
             self.source, self.graph, self.code, self.durability,
             self.most_steps, self.most_threads, self.at_once, self.context, self.configurable,

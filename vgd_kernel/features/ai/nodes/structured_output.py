@@ -82,7 +82,6 @@ class StructuredOutput(Node):
         return object_schema(self.properties)
 
     def start(self, ctx: Context) -> Receive:
-        """Ask for each message, as many at once as the model takes."""
         client = model_client(ctx, self.model)
         try:
             schema = self._schema()

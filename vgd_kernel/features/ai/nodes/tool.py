@@ -1,4 +1,4 @@
-"""The tool node: makes the nodes behind it something that an agent can call."""
+"""The tool node: turns its downstream nodes into a tool that an agent can call."""
 
 from __future__ import annotations
 
@@ -111,7 +111,7 @@ class WiredTool:
     """Implements `vgd_kernel.model.tools.Toolbox` and an offer's `Entrance` for a tool node."""
 
     def __init__(self, ctx: Context, config: Tool) -> None:
-        """Listen for what comes back, and for errors on the way."""
+        """Listen for returned messages and for errors."""
         self._ctx = platform(ctx)
         self._config = config
         self._open: dict[str, asyncio.Future[Message | str]] = {}  # a text says why it failed
@@ -182,7 +182,7 @@ class WiredTool:
             ctx.send({**msg, "_msgid": call, "_linkSource": [{"id": call, "node": ctx.id}]})
             outcome = await answer
         except asyncio.CancelledError:
-            ctx.cancel(call)  # a model that still works on it works for nobody
+            ctx.cancel(call)  # stop any model that is still working on it
             raise
         finally:
             timer.cancel()

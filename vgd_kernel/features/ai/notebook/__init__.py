@@ -1,1 +1,1 @@
-"""The objects of this feature in a notebook."""
+"""The notebook API for chats and LangGraph graphs."""

@@ -216,7 +216,7 @@ class Chat:
             )
         case = self.case(name, live=live)
         self._flow.take_edits()
-        with self._flow.drawing():  # no cell would say the same again
+        with self._flow.drawing():  # stored as a canvas change, since no cell recreates it
             add_case(self._flow, case)
         return case
 
@@ -252,7 +252,7 @@ class Chat:
         )
 
     def _repr_mimebundle_(self, **_: Any) -> tuple[dict[str, Any], dict[str, Any]]:
-        """Show the chat; where nobody can use it, the conversation so far."""
+        """Display the chat widget, or the transcript if there is no frontend."""
         plain = {"text/plain": repr(self)}
         if not _is_watched():
             return plain, {}

@@ -1,4 +1,4 @@
-"""The chat under a cell: a small loader, as the canvas has, which fetches the rest."""
+"""The chat widget under a notebook cell: a small loader that fetches the rest of its code."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from vgd_kernel.notebook.widget import _built
 from vgd_kernel.services.inspection import Questions
 
 _ASSETS = {"widget.js": "chat.js", "widget.css": "chat.css"}
-"""What the loader asks for, and what this widget gives it."""
+"""Maps the asset names that the loader requests to this widget's files."""
 
 
 class ChatWidget(anywidget.AnyWidget):  # type: ignore[misc]  # the base class comes without types
@@ -32,10 +32,10 @@ class ChatWidget(anywidget.AnyWidget):  # type: ignore[misc]  # the base class c
     def __init__(
         self, answer: Callable[[str, Mapping[str, Any]], Any], height: int, *, has_flow: bool
     ) -> None:
-        """Take what answers the questions of the views; it may block."""
+        """``answer`` handles the requests of the views, and may block."""
         own_id = uuid4().hex
         super().__init__(model_id=own_id, own_id=own_id, height=height, has_flow=has_flow)
-        # ipykernel would hand what comes to the thread that sent last: to that of the running cell
+        # ipykernel would route replies to the subshell that sent last, which runs the cell
         self.comm._reply_subshell_for = lambda data, sent_to: sent_to
         self._lock = threading.Lock()
         self._questions = Questions(

@@ -1,4 +1,4 @@
-"""What a flow gains from AI nodes: a chat, LangGraph objects in and out, keys as plain fields."""
+"""`Flow` methods for AI nodes: chats, LangGraph import and export, and keys as plain fields."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 _OWN_CATEGORIES = ("ai", "documents")
-"""Their types have no files of Node-RED behind them, in which any field may stand."""
+"""These types never come from Node-RED files, so unknown fields can be rejected."""
 
 
 class FlowAI(BaseFlow):
@@ -119,7 +119,7 @@ class FlowAI(BaseFlow):
 
 
 def _refuse_unknown(cls: type[Node], fields: Mapping[str, Any], secrets: list[str]) -> None:
-    """Refuse ``base_url`` and ``api_key``: a model that ignored them would ask somebody else."""
+    """Reject fields such as ``base_url``: ignoring them would call the wrong server."""
     known = [*(field.alias or name for name, field in cls.model_fields.items()), *secrets]
     type, expected = cls.spec.type, f"one of {', '.join(known)}"
     if problems := tuple(

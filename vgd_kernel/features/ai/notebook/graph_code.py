@@ -1,4 +1,4 @@
-"""A LangGraph object of a notebook as the fields of a ``langgraph`` node.
+"""Converts a notebook's LangGraph object to the fields of a ``langgraph`` node.
 
 A node runs in other processes, too. So it names a graph that can be imported, and otherwise holds
 the statements that built it: those of the cells that assign its name and the names that these use,

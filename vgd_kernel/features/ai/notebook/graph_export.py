@@ -1,4 +1,4 @@
-"""A drawn graph for any thread and loop: its steps are carried out on the engine's."""
+"""Exports a drawn graph as a compiled LangGraph whose steps run on the engine's event loop."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The threads of graphs, in a live run and in a deployment alike."""
+"""Methods of live runs and deployments for the threads of *langgraph* nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Connects a draft to a flow in this kernel: its check, its data, and a run for the agent."""
+"""Creates a draft of a kernel's flow, summarizes its data for the model, and runs the agent."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def draft_of(
 async def observe(
     flow: BaseFlow, draft: Draft, request: str = "", errors: Mapping[str, str] | None = None
 ) -> None:
-    """Tell a draft about the data of its base, and of the files and variables in a request.
+    """Add observations to a draft: its nodes' data, and the files and variables in a request.
 
     Call it on the engine's thread. ``errors`` are those that the canvas shows, by node.
     """

@@ -22,14 +22,13 @@ View = Mapping[str, Any]
 
 _POLL_S = 1.0
 _MOST_REQUESTS = 8
-"""The oldest is cancelled beyond this; a page that was closed never fetches its answer."""
+"""The oldest is canceled beyond this limit, because a closed page never fetches its answer."""
 
 
 class AssistantBackend:
     """Serves the Assistant panels of one flow, and the MCP clients behind them."""
 
     def __init__(self, flow: Flow) -> None:
-        """Begin without requests."""
         self._flow = flow
         self._requests: dict[str, tuple[asyncio.Task[dict[str, Any]], list[str]]] = {}
 

@@ -1,4 +1,4 @@
-"""Anthropic's Messages API."""
+"""The model adapter for Anthropic's Messages API."""
 
 from __future__ import annotations
 
@@ -15,7 +15,6 @@ class Adapter(Connection):
     """Uses langchain-anthropic."""
 
     def create(self) -> Any:
-        """See `Connection`."""
         return ChatAnthropic(
             model=self.settings.model,
             base_url=self.settings.url,
@@ -25,7 +24,6 @@ class Adapter(Connection):
         )
 
     def arguments(self, parameters: Parameters) -> dict[str, Any]:
-        """See `Connection`."""
         return present(
             **parameters.common(),
             max_tokens=parameters.max_tokens,

@@ -1,4 +1,4 @@
-"""Amazon Bedrock's Converse API."""
+"""The model adapter for Amazon Bedrock's Converse API."""
 
 from __future__ import annotations
 
@@ -26,7 +26,6 @@ class Adapter(Connection):
     """Uses langchain-aws."""
 
     def create(self) -> Any:
-        """See `Connection`."""
         settings = self.settings
         config = Config(
             # with an API key, the SDK must not search the machine for credentials
@@ -61,7 +60,6 @@ class Adapter(Connection):
             request.headers[name] = value
 
     def arguments(self, parameters: Parameters) -> dict[str, Any]:
-        """See `Connection`."""
         levels = (self.model.profile or {}).get("reasoning_effort_levels")
         if parameters.reasoning_effort and not levels:  # LangChain would ignore it
             raise failures.StatusError(400, "reasoning_effort is not supported for this model")

@@ -1,4 +1,4 @@
-"""Google's Gemini API."""
+"""The model adapter for Google's Gemini API."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ class Adapter(Connection):
     """Uses langchain-google-genai."""
 
     def create(self) -> Any:
-        """See `Connection`."""
         settings = self.settings
         model = ChatGoogleGenerativeAI(
             model=settings.model,
@@ -56,7 +55,6 @@ class Adapter(Connection):
         return self.model.bind(tools=tools) if functions else self.model
 
     def arguments(self, parameters: Parameters) -> dict[str, Any]:
-        """See `Connection`."""
         options = dict(parameters.options)
         names = [name for name in options if name.replace("_", "").lower() in _TOP_LEVEL]
         body = {name: options.pop(name) for name in names}

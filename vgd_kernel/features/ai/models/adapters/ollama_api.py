@@ -1,4 +1,4 @@
-"""Ollama's own API. Its OpenAI-compatible API ignores num_ctx and cuts prompts silently."""
+"""The adapter for Ollama's native API; its OpenAI API ignores num_ctx and truncates silently."""
 
 from __future__ import annotations
 
@@ -54,7 +54,6 @@ class Adapter(Connection):
     """Uses langchain-ollama, or OpenAI's API behind a proxy that offers only that."""
 
     def create(self) -> Any:
-        """See `Connection`."""
         settings = self.settings
         url = settings.url.removesuffix("/v1")
         headers = {"Authorization": f"Bearer {settings.key}"} if settings.key else {}
@@ -65,7 +64,6 @@ class Adapter(Connection):
         return _Ollama(model=settings.model, base_url=url, reasoning=True, http=http)
 
     def arguments(self, parameters: Parameters) -> dict[str, Any]:
-        """See `Connection`."""
         options = present(
             temperature=parameters.temperature,
             num_predict=parameters.max_tokens,
@@ -85,7 +83,6 @@ class Adapter(Connection):
     async def stream(
         self, turns: Sequence[Turn], functions: Functions, parameters: Parameters
     ) -> AsyncGenerator[Any]:
-        """See `Connection`."""
         if not self._is_native:
             response = await self.model.http.get("api/version")
             self._is_native = response.is_success and response.text.startswith('{"version"')

@@ -1,4 +1,4 @@
-"""OpenAI, Azure OpenAI, and other servers with OpenAI's API."""
+"""The model adapter for OpenAI, Azure OpenAI and OpenAI-compatible servers."""
 
 from __future__ import annotations
 
@@ -48,7 +48,6 @@ class Adapter(Connection):
     """Uses langchain-openai."""
 
     def create(self) -> Any:
-        """See `Connection`."""
         settings = self.settings
         http = self.http_client(openai.DefaultAsyncHttpxClient)
         arguments: dict[str, Any] = {
@@ -71,7 +70,6 @@ class Adapter(Connection):
         return _OpenAI(**arguments)
 
     def arguments(self, parameters: Parameters) -> dict[str, Any]:
-        """See `Connection`."""
         body: dict[str, Any] = {}
         limit = parameters.max_tokens
         if limit and is_compatible(self.settings) != parameters.renames_limit:

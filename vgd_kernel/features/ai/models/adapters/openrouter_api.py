@@ -1,4 +1,4 @@
-"""OpenRouter."""
+"""The model adapter for OpenRouter."""
 
 from __future__ import annotations
 
@@ -24,7 +24,6 @@ class Adapter(Connection):
     """Uses langchain-openrouter."""
 
     def create(self) -> Any:
-        """See `Connection`."""
         settings = self.settings
         if unknown := settings.options.keys() - ChatRequest.model_fields.keys():
             raise FlowError(
@@ -68,7 +67,6 @@ class Adapter(Connection):
                 yield chunk
 
     def arguments(self, parameters: Parameters) -> dict[str, Any]:
-        """See `Connection`."""
         arguments = present(
             **parameters.common(),
             max_tokens=parameters.max_tokens,
