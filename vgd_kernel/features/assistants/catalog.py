@@ -14,7 +14,7 @@ COMMON = ("filter rows", "add column", "group rows", "sort rows", "select column
 """Described in the part of the prompt that never changes, which model servers cache."""
 
 _BY_EXAMPLE = ("python", "inject", "debug", "read table")
-_MOST_RELEVANT = 3
+_MAX_RELEVANT = 3
 
 
 def overview(palette: Sequence[NodeType]) -> str:
@@ -38,7 +38,7 @@ def relevant(palette: Sequence[NodeType], request: str) -> list[str]:
         return max((len(name) for name in names if name <= words), default=0)
 
     others = [kind for kind in palette if kind["type"] not in COMMON + _BY_EXAMPLE and score(kind)]
-    return [kind["type"] for kind in sorted(others, key=score, reverse=True)[:_MOST_RELEVANT]]
+    return [kind["type"] for kind in sorted(others, key=score, reverse=True)[:_MAX_RELEVANT]]
 
 
 def _words(text: str) -> set[str]:

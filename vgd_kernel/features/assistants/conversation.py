@@ -27,7 +27,7 @@ from vgd_kernel.model.tools import Tool, ToolResult
 
 AGENT, ANSWER = "assistant:agent", "assistant:answer"
 _TAB, _TOOLBOX = "assistant:tab", "assistant:tools"
-_MOST_STEPS = 30
+_MAX_STEPS = 30
 _EDIT = re.compile(r'\{\s*"(?:nodes|remove)"\s*:')
 
 _without_tools: set[str] = set()
@@ -67,7 +67,7 @@ class Conversation:
 
     def entries(self) -> list[Entry]:
         """Return the agent's flow, without the model."""
-        agent = {"model": self._model["id"], "tools": [_TOOLBOX], "most_steps": _MOST_STEPS}
+        agent = {"model": self._model["id"], "tools": [_TOOLBOX], "most_steps": _MAX_STEPS}
         return [
             {"id": _TAB, "type": "tab"},
             {"id": _TOOLBOX, "type": "assistant tools", "z": _TAB, "wires": []},
@@ -114,7 +114,8 @@ class Conversation:
         question = await asyncio.to_thread(prompts.question, draft, request)
         history = [] if has_tools else prompts.examples()
         history += [
-            (draft.privacy.text(asked), draft.privacy.text(said)) for asked, said in earlier
+            (draft.privacy.text(prompt), draft.privacy.text(response))
+            for prompt, response in earlier
         ]
         for attempt in range(repairs + 1):
             reply = await ask({"payload": question, "system": system, "history": _turns(history)})

@@ -150,7 +150,7 @@ def test_an_unknown_session_begins_with_the_history_that_the_message_brings(serv
 
 
 def test_the_session_that_has_been_silent_longest_is_forgotten(server, monkeypatch):
-    monkeypatch.setattr(_sessions, "MOST_SESSIONS", 2)
+    monkeypatch.setattr(_sessions, "MAX_SESSIONS", 2)
     flow = ModelFlow(server.url)
     with flow.run() as run:
         for session in "abac":

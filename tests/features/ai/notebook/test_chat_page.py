@@ -7,7 +7,7 @@ import pytest
 
 from vgd_kernel import app
 from vgd_kernel.features.ai.nodes import _chat_store
-from vgd_kernel.features.ai.nodes._chat_page import PER_MINUTE_OF_ONE
+from vgd_kernel.features.ai.nodes._chat_page import VISITOR_PER_MINUTE
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
@@ -122,12 +122,12 @@ def test_bad_requests_are_refused_with_a_status_and_a_cause(between, client):
 
 
 def test_a_visitor_cannot_flood_the_flow_or_the_disk(between, post, monkeypatch):
-    monkeypatch.setattr(_chat_store, "MOST_OF_VISITORS", 3)
+    monkeypatch.setattr(_chat_store, "MAX_VISITOR_CONVERSATIONS", 3)
     chat = between(page="/chat")
     chat.ask("of the owner")
     post(BOB, "rate", turn=say(post, BOB, "rated")["id"], rating=1)
-    statuses = [post(ADA, "say", text=str(n)).status_code for n in range(PER_MINUTE_OF_ONE + 1)]
-    assert statuses == [200] * PER_MINUTE_OF_ONE + [429]
+    statuses = [post(ADA, "say", text=str(n)).status_code for n in range(VISITOR_PER_MINUTE + 1)]
+    assert statuses == [200] * VISITOR_PER_MINUTE + [429]
     assert list(chat.conversations()["title"]) == ["19", "18", "rated", "of the owner"]
     assert say(post, BOB, "still here")["state"] == "done"
 

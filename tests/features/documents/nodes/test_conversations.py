@@ -165,7 +165,7 @@ def test_an_attachment_needs_no_store_and_a_bad_one_is_named(folder, chat_with, 
     assert (reply.document, reply.sources[0]["title"]) == ("pump.pdf", "pump.pdf, page 2")
     chat.add_case("cites the attachment")
     assert [result.passed for result in flow.test()] == [True]
-    monkeypatch.setattr(_chat_store, "MOST_IMAGE_BYTES", 1)
+    monkeypatch.setattr(_chat_store, "MAX_IMAGE_BYTES", 1)
     chat.ask("When is lunch?", document=folder / "house.md")
     with pytest.raises(FlowError, match=r"pump\.pdf is no longer stored"):
         chat.ask("Why?")

@@ -18,8 +18,8 @@ from vgd_kernel.features.agents.nodes._calling import (
     answered,
     router_of,
 )
-from vgd_kernel.features.agents.nodes._remote_agent import RemoteAgent
 from vgd_kernel.features.agents.nodes._target_config import shared_by
+from vgd_kernel.features.agents.nodes.a2a_agent import RemoteAgent
 from vgd_kernel.model import Context, Message, NodeSpec, Receive
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import clone_value

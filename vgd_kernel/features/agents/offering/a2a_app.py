@@ -19,12 +19,12 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
-from vgd_kernel.features.agents.offering.a2a_handler import Handler
-from vgd_kernel.features.agents.offering.a2a_legacy import (
+from vgd_kernel.features.agents.offering.a2a_formats import (
     is_legacy,
     with_final_mark,
     with_legacy_fields,
 )
+from vgd_kernel.features.agents.offering.a2a_handler import Handler
 from vgd_kernel.features.agents.offering.a2a_push import Pusher, PushGuard
 from vgd_kernel.features.agents.offering.a2a_tasks import Tasks
 from vgd_kernel.features.agents.offering.catalogue import Entry

@@ -18,8 +18,7 @@ from a2a.types import TaskState
 from a2a.utils import errors
 from a2a.utils.task import apply_history_length, validate_history_length, validate_page_size
 
-from vgd_kernel.features.agents.offering.a2a_legacy import is_legacy
-from vgd_kernel.features.agents.offering.a2a_parts import choose, request_of
+from vgd_kernel.features.agents.offering.a2a_formats import choose, is_legacy, request_of
 from vgd_kernel.features.agents.offering.a2a_push import PushGuard
 from vgd_kernel.features.agents.offering.a2a_tasks import ARTIFACT, ENDS, RESTS, Job, Tasks
 from vgd_kernel.features.agents.offering.context import CALLER, Offering

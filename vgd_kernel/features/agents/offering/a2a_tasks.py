@@ -18,11 +18,15 @@ from a2a.utils.proto_utils import to_stream_response
 from google.protobuf.json_format import MessageToDict
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.features.agents.offering.a2a_legacy import legacy_notification
-from vgd_kernel.features.agents.offering.a2a_parts import agent_message, data_part, parts_of
+from vgd_kernel.features.agents.offering.a2a_formats import (
+    agent_message,
+    data_part,
+    legacy_notification,
+    parts_of,
+)
 from vgd_kernel.features.agents.offering.a2a_push import Pusher
 from vgd_kernel.features.agents.offering.answers import Answer
-from vgd_kernel.features.agents.offering.call import TURN, IncomingCall
+from vgd_kernel.features.agents.offering.calls import TURN, IncomingCall
 from vgd_kernel.features.agents.offering.context import Offering
 from vgd_kernel.features.agents.offers import PROGRESS
 from vgd_kernel.model.errors import FlowError

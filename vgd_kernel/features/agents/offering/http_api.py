@@ -16,7 +16,7 @@ from starlette.routing import Route
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.answers import Answer
-from vgd_kernel.features.agents.offering.call import IncomingCall
+from vgd_kernel.features.agents.offering.calls import IncomingCall
 from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryError
 from vgd_kernel.features.agents.offering.context import BASE, CALLER, Offering
 from vgd_kernel.features.agents.offering.gate import RefusalError

@@ -18,7 +18,7 @@ from pydantic import BaseModel, ValidationError
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.answers import Answer
-from vgd_kernel.features.agents.offering.call import IncomingCall
+from vgd_kernel.features.agents.offering.calls import IncomingCall
 from vgd_kernel.features.agents.offering.catalogue import Entry
 from vgd_kernel.features.agents.offering.context import CALLER, Offering
 from vgd_kernel.features.agents.offering.needs import ANSWER, Need, is_for_caller, needs_of

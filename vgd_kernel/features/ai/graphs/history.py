@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 from typing import Any
 
-from vgd_kernel.features.ai.graphs.threads import Threads, config_of
+from vgd_kernel.features.ai.graphs.threads import ThreadRunner, config_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.serialise import to_jsonable
 
@@ -16,7 +16,7 @@ MAX_LISTED = 200
 class History:
     """Returns the thread history of one node as JSON data."""
 
-    def __init__(self, threads: Threads) -> None:
+    def __init__(self, threads: ThreadRunner) -> None:
         self._records = threads.records
         self._loader = threads.loader
 

@@ -15,8 +15,7 @@ from vgd_kernel.model.context import Context
 
 if TYPE_CHECKING:
     from vgd_kernel.features.ai.graphs.program import Program
-    from vgd_kernel.features.ai.graphs.saver import JournalSaver
-    from vgd_kernel.features.ai.graphs.store import StateStore
+    from vgd_kernel.features.ai.graphs.saver import JournalSaver, StateStore
 
 
 class Loader:
@@ -59,8 +58,7 @@ class Loader:
         await asyncio.to_thread(_import_langgraph)
         from vgd_kernel.features.ai.graphs.code_module import CodeSerializer, new_module
         from vgd_kernel.features.ai.graphs.program import DrawnProgram, MessageSerializer
-        from vgd_kernel.features.ai.graphs.saver import JournalSaver
-        from vgd_kernel.features.ai.graphs.store import StateStore
+        from vgd_kernel.features.ai.graphs.saver import JournalSaver, StateStore
         from vgd_kernel.features.ai.graphs.written import WrittenProgram, load_graph
 
         if self._steps is not None:
@@ -108,4 +106,8 @@ class Loader:
 
 
 def _import_langgraph() -> None:
-    from vgd_kernel.features.ai.graphs import program, store, written  # noqa: F401 - takes a second
+    from vgd_kernel.features.ai.graphs import (
+        program,
+        saver,
+        written,  # noqa: F401 - takes a second
+    )

@@ -8,9 +8,12 @@ column names, so it does not depend on LangGraph's schema.
 from __future__ import annotations
 
 import asyncio
+import json
 import sqlite3
+import threading
 from collections import defaultdict
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from datetime import UTC, datetime
 from functools import partial
 from typing import Any
 
@@ -19,6 +22,11 @@ from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import CheckpointTuple
 from langgraph.checkpoint.serde.base import SerializerProtocol
 from langgraph.checkpoint.sqlite import SqliteSaver
+from langgraph.store.base import Item, Op, PutOp, Result
+from langgraph.store.memory import InMemoryStore
+
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.people import LASTING
 
 Append = Callable[[str, bytes], Awaitable[None]]
 """Persists more bytes of a thread's journal."""
@@ -123,3 +131,60 @@ class JournalSaver(SqliteSaver):
     async def aget_delta_channel_history(self, **choice: Any) -> Any:
         """Return the writes of channels that keep only their changes."""
         return self.get_delta_channel_history(**choice)
+
+
+# Persists LangGraph's store, the memory that threads share, in the node's state.
+
+_ITEM = f"{LASTING}item:"
+
+
+class StateStore(InMemoryStore):
+    """A thread-safe LangGraph store; `stage` is called on the run's event loop."""
+
+    def __init__(self, ctx: Context, serializer: SerializerProtocol) -> None:
+        """Load the items that the state has."""
+        super().__init__()
+        self._ctx = ctx
+        self._serializer = serializer
+        self._lock = threading.Lock()
+        self._unsaved: dict[str, list[object] | None] = {}
+        for name, record in ctx.state.items():
+            if name.startswith(_ITEM):
+                *namespace, key = json.loads(name.removeprefix(_ITEM))
+                kind, data, time = record
+                self._data[tuple(namespace)][key] = Item(
+                    value=serializer.loads_typed((kind, bytes(data))),
+                    key=key,
+                    namespace=tuple(namespace),
+                    created_at=time,
+                    updated_at=time,
+                )
+
+    def batch(self, ops: Iterable[Op]) -> list[Result]:
+        """Carry out operations; a value that cannot be stored fails them all."""
+        ops, now = list(ops), datetime.now(UTC).isoformat()
+        changes: dict[str, list[object] | None] = {
+            _ITEM + json.dumps([*op.namespace, op.key]): (
+                None if op.value is None else [*self._serializer.dumps_typed(op.value), now]
+            )
+            for op in ops
+            if isinstance(op, PutOp)
+        }
+        with self._lock:
+            results = super().batch(ops)
+            self._unsaved |= changes
+        return results
+
+    async def abatch(self, ops: Iterable[Op]) -> list[Result]:
+        return self.batch(ops)
+
+    def stage(self) -> list[str]:
+        """Move the changes to the state, and return the keys to persist."""
+        with self._lock:
+            changes, self._unsaved = self._unsaved, {}
+        for name, record in changes.items():
+            if record is None:
+                self._ctx.state.pop(name, None)
+            else:
+                self._ctx.state[name] = record
+        return list(changes)

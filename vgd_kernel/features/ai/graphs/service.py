@@ -12,9 +12,9 @@ class LangGraphs:
 
     def open(self, ctx: Context, settings: GraphSettings) -> Receive:
         from vgd_kernel.features.ai.graphs.history import History
-        from vgd_kernel.features.ai.graphs.threads import Threads
+        from vgd_kernel.features.ai.graphs.threads import ThreadRunner
 
-        threads = Threads(ctx, settings)
+        threads = ThreadRunner(ctx, settings)
         history = History(threads)
         ctx.offer("has", history.has, reads=True)
         ctx.offer("threads", history.threads, reads=True)

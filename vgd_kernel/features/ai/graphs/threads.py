@@ -27,16 +27,16 @@ from vgd_kernel.model.tool_context import own_session
 if TYPE_CHECKING:
     from langchain_core.runnables import RunnableConfig
 
-MOST_RESTARTS = 5
+MAX_RESTARTS = 5
 """Restarts during one step after which the step is assumed to cause them."""
 
-MOST_BYTES = 64 * 1024 * 1024
+MAX_BYTES = 64 * 1024 * 1024
 """A thread with larger checkpoints accepts no more messages, since all are held in memory."""
 
-MOST_NAME_CHARS = 200
+MAX_NAME_CHARS = 200
 
 
-class Threads:
+class ThreadRunner:
     """Runs one node's threads. All methods are called on the run's event loop."""
 
     def __init__(self, ctx: Context, settings: GraphSettings) -> None:
@@ -50,7 +50,7 @@ class Threads:
             self._take_answer,
             on_change=lambda count: self._ctx.soon(self._count),  # when the steps have started
         )
-        self._people.on_cancel = self._give_up
+        self._people.on_cancel = self._on_cancel
         self._shown = ""
         for thread in self.records.all():
             if thread.status == "running":
@@ -91,9 +91,9 @@ class Threads:
                 f"Thread {thread.id!r} is waiting for an answer. Answer its question, or send "
                 "this message to another thread."
             )
-        if thread.record["size"] > MOST_BYTES:
+        if thread.record["size"] > MAX_BYTES:
             raise FlowError(
-                f"The checkpoints of thread {thread.id!r} exceed {MOST_BYTES >> 20} MB. Delete "
+                f"The checkpoints of thread {thread.id!r} exceed {MAX_BYTES >> 20} MB. Delete "
                 "the thread, or continue in a new one."
             )
 
@@ -103,7 +103,7 @@ class Threads:
             thread.record.setdefault("answers", {})[question.held] = resume_value(question, answer)
             await self._wake(thread)
 
-    def _give_up(self, question: Question) -> None:
+    def _on_cancel(self, question: Question) -> None:
         thread = self.records.get(question.thread)
         if thread is not None and thread.status == "waiting":
             self._mark(thread, "failed", error="cancelled")
@@ -194,9 +194,9 @@ class Threads:
     async def _advance(self, thread: Thread, msg: Message) -> Status:
         """Invoke the graph with the pending input or answers in a thread's record."""
         record, settings = thread.record, self._settings
-        if record.get("restarts", 0) > MOST_RESTARTS:
+        if record.get("restarts", 0) > MAX_RESTARTS:
             raise FlowError(
-                f"The flow stopped {MOST_RESTARTS + 1} times during the same step of thread "
+                f"The flow stopped {MAX_RESTARTS + 1} times during the same step of thread "
                 f"{thread.id!r}. If the step was not the cause, retry the thread."
             )
         program = await self.loader.program(thread)
@@ -211,7 +211,7 @@ class Threads:
             if "input" in pending:
                 input = await program.input(msg, config, is_first=not record["size"])
             else:
-                input = _resuming(answers)
+                input = _resume_input(answers)
             try:
                 questions = await program.run(input, config, "sync" if each_step else "exit", msg)
             except GraphRecursionError:
@@ -284,15 +284,15 @@ def _thread_name(msg: Message) -> str:
     """Return the thread that a message names; empty when it names none."""
     name = msg.get("thread")
     name = own_session(msg) if name is None else name
-    if name is not None and (not isinstance(name, (str, int)) or len(str(name)) > MOST_NAME_CHARS):
+    if name is not None and (not isinstance(name, (str, int)) or len(str(name)) > MAX_NAME_CHARS):
         raise FlowError(
             f"Invalid thread name {name!r:.80}; expected a number or a string of at most "
-            f"{MOST_NAME_CHARS} characters."
+            f"{MAX_NAME_CHARS} characters."
         )
     return "" if name is None else str(name)
 
 
-def _resuming(answers: dict[str, Any]) -> Any:
+def _resume_input(answers: dict[str, Any]) -> Any:
     """Return the input that resumes a graph with the answers to its interrupts."""
     from langgraph.types import Command
 

@@ -3,6 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import copy
+import hashlib
+import json
+import threading
+from collections import OrderedDict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -22,12 +27,10 @@ from vgd_kernel.features.ai.chat_models import (
     model_client,
 )
 from vgd_kernel.features.ai.models import failures
-from vgd_kernel.features.ai.models.cache import AnswerCache, cache_key
 from vgd_kernel.features.ai.models.connections import Connection, Functions
 from vgd_kernel.features.ai.models.parameters import Parameters
-from vgd_kernel.features.ai.models.prices import cost_of
 from vgd_kernel.features.ai.models.providers import is_compatible
-from vgd_kernel.features.ai.models.spending import check_budgets, spend, spending
+from vgd_kernel.features.ai.models.spending import check_budgets, cost_of, spend, spending
 from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.features.ai.models.turns import outgoing
 from vgd_kernel.model.circuits import Attempt, CircuitOpenError, Circuits
@@ -59,6 +62,39 @@ _UNAVAILABLE = _UNUSABLE | failures.TRANSIENT | {"timeout"}
 """Codes after which the fallback model is asked."""
 
 _EXTRA_PROVIDERS = ("bedrock", "gemini", "openrouter")
+
+
+MAX_ANSWERS = 2_000
+"""The size of the process-wide LRU cache of model responses: a few megabytes."""
+
+
+def cache_key(*request: Any) -> str:
+    """Return a digest of everything that determines a response."""
+    return hashlib.sha256(json.dumps(request, sort_keys=True, default=repr).encode()).hexdigest()
+
+
+class AnswerCache:
+    """Replies by `cache_key`. Runs on different threads may share it."""
+
+    def __init__(self) -> None:
+        self._replies: OrderedDict[str, tuple[float, Reply]] = OrderedDict()
+        self._lock = threading.Lock()
+
+    def get(self, key: str, since: float) -> Reply | None:
+        """Return the reply that was stored at or after a time, in seconds of the epoch."""
+        with self._lock:
+            stored_at, reply = self._replies.get(key, (0.0, None))
+            if reply is None or stored_at < since:
+                return None
+            self._replies.move_to_end(key)
+        return copy.deepcopy(reply)
+
+    def put(self, key: str, reply: Reply, now: float) -> None:
+        with self._lock:
+            self._replies[key] = now, copy.deepcopy(reply)
+            self._replies.move_to_end(key)
+            if len(self._replies) > MAX_ANSWERS:
+                self._replies.popitem(last=False)
 
 
 class Client:
@@ -106,7 +142,7 @@ class Client:
         began, is_heard = ctx.now(), False
         errors: list[str] = []
 
-        def hear(text: str) -> None:
+        def forward_text(text: str) -> None:
             nonlocal is_heard
             is_heard = True
             if on_text is not None:
@@ -120,7 +156,7 @@ class Client:
                 if errors and tools:
                     await client.need_tools()
                 reply = await client._answer(
-                    ctx, turns, hear if on_text else None, tools, schema, overrides or {}
+                    ctx, turns, forward_text if on_text else None, tools, schema, overrides or {}
                 )
                 break
             except ModelError as error:
@@ -164,11 +200,11 @@ class Client:
             account = (settings.key, settings.headers, settings.aws_key_id, settings.aws_secret)
             key = cache_key(model, account, parameters, turns, functions)
             if reply := self._cache.get(key, ctx.time() - settings.cache_s):
-                self._book(ctx, Usage(cached=1))
+                self._record_usage(ctx, Usage(cached=1))
                 if on_text is not None and reply.text:
                     on_text(reply.text)
                 return replace(reply, usage=Usage(cached=1))
-        reply, request = await self._persist(ctx, turns, functions, parameters, on_text)
+        reply, request = await self._request(ctx, turns, functions, parameters, on_text)
         schemas = {tool.name: tool.schema for tool in tools}
         for call in reply.turn.get("tool_calls", ()):
             if call["name"] in schemas:
@@ -178,7 +214,7 @@ class Client:
                 "Ollama cut earlier turns from the prompt. Increase the context size (num_ctx).",
                 level="warn",
             )
-        elif key and request.endings and _is_worth_repeating(reply, schema):
+        elif key and request.endings and _is_cacheable(reply, schema):
             self._cache.put(key, reply, ctx.time())
         return reply
 
@@ -210,7 +246,7 @@ class Client:
 
         async def probe(text: str, functions: Functions, tokens: int = PROBE_TOKENS) -> int:
             """Return the prompt's tokens; 0 if they are unknown or the tool was called."""
-            reply, _ = await self._persist(
+            reply, _ = await self._request(
                 self._ctx,
                 [{"role": "user", "content": text}],
                 functions,
@@ -225,7 +261,7 @@ class Client:
             return False
         return await probe('Call the tool probe with "Hi".', [_PROBE], 4 * PROBE_TOKENS) > plain
 
-    async def _persist(
+    async def _request(
         self,
         ctx: Context,
         turns: Sequence[Turn],
@@ -265,7 +301,7 @@ class Client:
                             self._places.pause(self._delay_s(ctx, error, next(attempts)))
                     finally:
                         usage = replace(request.usage(), seconds=ctx.now() - began)
-                        self._book(ctx, usage)
+                        self._record_usage(ctx, usage)
                         spent += usage
         self._log_omitted(ctx, rejected)
         if not parameters.required:  # else they may only conflict with those of this message
@@ -318,7 +354,7 @@ class Client:
             ctx.status("red", "dot", "budget exceeded")
             raise
 
-    def _book(self, ctx: Context, usage: Usage) -> None:
+    def _record_usage(self, ctx: Context, usage: Usage) -> None:
         self._total += usage
         if usage.requests:
             spend(ctx, usage)
@@ -363,7 +399,7 @@ class Client:
             await (await self._loading).resources.aclose()
 
 
-def _is_worth_repeating(reply: Reply, schema: Mapping[str, Any] | None) -> bool:
+def _is_cacheable(reply: Reply, schema: Mapping[str, Any] | None) -> bool:
     """Return whether a reply is usable; a cached failure would defeat every retry."""
     try:
         if schema is not None:

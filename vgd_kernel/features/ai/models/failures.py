@@ -15,8 +15,8 @@ from vgd_kernel.system.retry import backoff_s, parse_retry_after
 TRANSIENT = frozenset({"unreachable", "rate-limit", "server", "cut"})
 """Retryable codes. A timeout is not retried, because that would add load to a slow model."""
 
-FIRST_DELAY_S, LONGEST_DELAY_S = 0.5, 30.0
-LONGEST_DETAIL = 300
+FIRST_DELAY_S, MAX_DELAY_S = 0.5, 30.0
+MAX_DETAIL_CHARS = 300
 
 _OVERFLOW = re.compile(
     r"context.(length|size|window)|exceed_context|prompt is too long|maximum model length|"
@@ -66,7 +66,7 @@ def explain(error: Exception, settings: ModelSettings) -> ModelError:
         seen = "rejected the API key" if settings.key else "requires an API key"
         code, text = "key", f"{where} {seen}. Enter a valid key in the chat model."
     elif status < 500 and _FILTERED.search(whole):
-        return filtered(detail(error, settings)[:LONGEST_DETAIL])
+        return filtered(detail(error, settings)[:MAX_DETAIL_CHARS])
     elif status == 403 and not _NO_CREDIT.search(whole):
         code, text = (
             "model",
@@ -109,10 +109,10 @@ def explain(error: Exception, settings: ModelSettings) -> ModelError:
         "Connection|Transport|JSONDecode|APIError|APIStatus|ValueError|Protocol|Stream|Checksum",
         kinds,
     ):
-        code, text = "cut", str(broke_off(settings))
+        code, text = "cut", str(incomplete(settings))
     else:
         code, text = "refused", f"The request to {where} failed with {type(error).__name__}."
-    return ModelError(f"{text} ({detail(error, settings)[:LONGEST_DETAIL]})", code=code)
+    return ModelError(f"{text} ({detail(error, settings)[:MAX_DETAIL_CHARS]})", code=code)
 
 
 def is_bad_request(error: Exception) -> bool:
@@ -131,7 +131,7 @@ def filtered(reason: str) -> ModelError:
 
 def declined(reason: str) -> ModelError:
     """Return the error for a model that refuses to answer."""
-    quoted = f' ("{reason[:LONGEST_DETAIL]}")' if reason else ""
+    quoted = f' ("{reason[:MAX_DETAIL_CHARS]}")' if reason else ""
     return ModelError(f"The model refused to answer{quoted}. Rephrase the prompt.", code="refused")
 
 
@@ -144,7 +144,7 @@ def prompt_cut(read_tokens: int) -> ModelError:
     )
 
 
-def broke_off(settings: ModelSettings, ending: str = "") -> ModelError:
+def incomplete(settings: ModelSettings, ending: str = "") -> ModelError:
     """Return the error for an answer that ends before the provider says that it is complete."""
     return ModelError(
         f"The response from {settings.url or 'the provider'} was incomplete or malformed. Check "
@@ -185,7 +185,7 @@ def retry_after_s(error: Exception, now: float) -> float | None:
 
 def back_off_s(attempt: int, chance: float) -> float:
     """Return the wait after a failed attempt (from 0); ``chance`` in [0, 1) spreads clients."""
-    return backoff_s(attempt, FIRST_DELAY_S, LONGEST_DELAY_S) * (1 - chance / 4)
+    return backoff_s(attempt, FIRST_DELAY_S, MAX_DELAY_S) * (1 - chance / 4)
 
 
 def _causes(error: BaseException | None) -> Iterator[BaseException]:

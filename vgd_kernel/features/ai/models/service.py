@@ -6,8 +6,7 @@ import asyncio
 from typing import Any
 
 from vgd_kernel.features.ai.chat_models import Budget, ModelSettings
-from vgd_kernel.features.ai.models.cache import AnswerCache
-from vgd_kernel.features.ai.models.client import Client
+from vgd_kernel.features.ai.models.client import AnswerCache, Client
 from vgd_kernel.features.ai.models.failures import explain
 from vgd_kernel.features.ai.models.providers import CONNECT_S, NO_KEY, completed
 from vgd_kernel.model.context import Context

@@ -8,16 +8,15 @@ from __future__ import annotations
 import asyncio
 import json
 import re
-from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Callable, Collection, Mapping, Sequence
 from contextlib import aclosing
 from typing import Any
 
 from vgd_kernel.features.ai.chat_models import ModelSettings, Reply, Turn, Usage
-from vgd_kernel.features.ai.models.endings import check_ending, ending_of
+from vgd_kernel.features.ai.models import failures
 from vgd_kernel.features.ai.models.extra_fields import DELTAS, EXTRAS, join_extras
-from vgd_kernel.features.ai.models.failures import broke_off, prompt_cut, timed_out
-from vgd_kernel.features.ai.models.prices import cost_of
-from vgd_kernel.features.ai.models.reasoning import ThinkFilter, reasoning_of, split_thinking
+from vgd_kernel.features.ai.models.failures import incomplete, prompt_cut, timed_out
+from vgd_kernel.features.ai.models.spending import cost_of
 from vgd_kernel.features.ai.models.turns import author_of, last_question, texts_of
 
 CHARACTERS_PER_TOKEN = 4
@@ -26,7 +25,7 @@ CHARACTERS_PER_TOKEN = 4
 _TOKEN = re.compile(r"[\u0e00-\u0e7f]{1,8}|[\u3040-\u9fff]{1,3}|[^\W\d_]{1,16}|\d{1,3}|[,.;:]\s")
 """Text that takes at least one token in common tokenizers."""
 
-SMALLEST_CONTEXT = 256
+MIN_CONTEXT = 256
 
 
 class Request:
@@ -74,80 +73,80 @@ class Request:
 
     def is_prompt_cut(self, turns: Sequence[Turn]) -> bool:
         """Return whether Ollama truncated the prompt; a low token count is the only sign."""
-        whole = self._whole()
-        fingerprint = whole.response_metadata.get("system_fingerprint", "")
+        message = self._merged()
+        fingerprint = message.response_metadata.get("system_fingerprint", "")
         if self._settings.provider != "ollama" and "ollama" not in fingerprint:
             return False
         texts = (text for turn in turns for text in texts_of(turn["content"]))
         fewest = 0.9 * sum(len(_TOKEN.findall(text)) for text in texts)
-        read: int = (whole.usage_metadata or {}).get("input_tokens", 0)
-        return fewest > SMALLEST_CONTEXT and 0 < read < fewest
+        read: int = (message.usage_metadata or {}).get("input_tokens", 0)
+        return fewest > MIN_CONTEXT and 0 < read < fewest
 
     def usage(self) -> Usage:
         """Return the usage of the chunks so far; an incomplete response is billed too."""
-        return self._usage(self._whole()) if self._chunks else Usage()
+        return self._usage(self._merged()) if self._chunks else Usage()
 
-    def _whole(self) -> Any:
+    def _merged(self) -> Any:
         if len(self._chunks) > 1:
             self._chunks = [self._chunks[0] + self._chunks[1:]]
         return self._chunks[0]
 
-    def _usage(self, whole: Any) -> Usage:
-        tokens: Mapping[str, Any] = whole.usage_metadata or {
+    def _usage(self, message: Any) -> Usage:
+        tokens: Mapping[str, Any] = message.usage_metadata or {
             "input_tokens": _estimate(*(turn.get("content") for turn in self._turns)),
-            "output_tokens": _estimate(whole.content, *map(str, whole.tool_calls)),
+            "output_tokens": _estimate(message.content, *map(str, message.tool_calls)),
         }
         return Usage(
             tokens["input_tokens"],
             tokens["output_tokens"],
-            cost_of(self._settings, tokens, whole.response_metadata.get("cost")),
+            cost_of(self._settings, tokens, message.response_metadata.get("cost")),
             requests=1,
-            is_estimate=not whole.usage_metadata,
+            is_estimate=not message.usage_metadata,
         )
 
     def _reply(self) -> Reply:
-        whole = self._whole()
-        if extras := join_extras(whole.additional_kwargs.pop(DELTAS, ())):
-            whole.additional_kwargs[EXTRAS] = extras
-        is_truncated = check_ending(self._settings, whole, self.endings)
-        usage, question = self._usage(whole), last_question(self._turns)
+        message = self._merged()
+        if extras := join_extras(message.additional_kwargs.pop(DELTAS, ())):
+            message.additional_kwargs[EXTRAS] = extras
+        is_truncated = check_ending(self._settings, message, self.endings)
+        usage, question = self._usage(message), last_question(self._turns)
         instructions = [turn for turn in self._turns[:question] if turn["role"] == "system"]
         if self.is_prompt_cut([*instructions, *self._turns[question:]]):
             raise prompt_cut(usage.input_tokens)
-        calls, malformed = _tool_calls(whole, is_truncated=is_truncated)
-        thought, text = split_thinking(str(whole.text))
+        calls, malformed = _tool_calls(message, is_truncated=is_truncated)
+        thought, text = split_thinking(str(message.text))
         if not (calls or text or is_truncated) and (thought or "tool_calls" in self.endings):
-            raise broke_off(self._settings, "neither an answer nor a tool call")
+            raise incomplete(self._settings, "neither an answer nor a tool call")
         turn: Turn = {"role": "assistant", "content": text}
         if calls:
             turn["tool_calls"] = calls
-        content = whole.content if calls or not thought else text
+        content = message.content if calls or not thought else text
         if isinstance(content, list):  # LangChain starts with "", and Anthropic rejects empty text
             content = [block for block in content if block]
-        if (calls or not is_truncated) and (content != text or whole.additional_kwargs):
+        if (calls or not is_truncated) and (content != text or message.additional_kwargs):
             metadata, names = (
-                whole.response_metadata,
+                message.response_metadata,
                 ("model_provider", "model_name", "output_version"),
             )
             turn["native"] = {
                 "author": author_of(self._settings),
                 "content": content,
-                "additional_kwargs": whole.additional_kwargs,
+                "additional_kwargs": message.additional_kwargs,
                 "response_metadata": {name: metadata[name] for name in names if name in metadata},
             }
-        reasoning = reasoning_of(whole)
+        reasoning = reasoning_of(message)
         if thought not in reasoning:
             reasoning = f"{reasoning}\n\n{thought}".lstrip()
         return Reply(text, turn, usage, malformed, is_truncated, reasoning)
 
 
-def _tool_calls(whole: Any, *, is_truncated: bool) -> tuple[list[dict[str, Any]], dict[str, str]]:
+def _tool_calls(message: Any, *, is_truncated: bool) -> tuple[list[dict[str, Any]], dict[str, str]]:
     """Return the calls, and the arguments that are no JSON object by the id of their call.
 
     LangChain completes JSON that is cut off, which would turn an amount of 1000 into 10.
     """
     calls, malformed = [], {}
-    for index, call in enumerate(getattr(whole, "tool_call_chunks", None) or whole.tool_calls):
+    for index, call in enumerate(getattr(message, "tool_call_chunks", None) or message.tool_calls):
         id = call["id"] or f"call_{index}"
         arguments = call["args"] or ("" if is_truncated else {})
         try:
@@ -163,3 +162,96 @@ def _tool_calls(whole: Any, *, is_truncated: bool) -> tuple[list[dict[str, Any]]
 def _estimate(*contents: Any) -> int:
     texts = (text for content in contents for text in texts_of(content))
     return -(-sum(map(len, texts)) // CHARACTERS_PER_TOKEN)
+
+
+# Finish reasons: any reason that is not known to be good is an error.
+
+_COMPLETE = re.compile(
+    "stop|stop_sequence|end|end_turn|eos|eos_token|completed?|tool_calls?|tool_use|function_call"
+)
+_TRUNCATED = re.compile(
+    "(model_)?length|max_(output_)?tokens|model_context_window_exceeded|incomplete"
+)
+_FILTERED = re.compile("filter|safety|guardrail|recitation|block|prohibited|spii|sensitive|toxic")
+_REPORT_ENDINGS = ("openai", "anthropic", "google_genai", "openrouter", "groq", "deepseek", "xai")
+
+
+def ending_of(metadata: Mapping[str, Any]) -> str:
+    """Return why the answer ended, if a chunk's ``response_metadata`` says so."""
+    if reason := (metadata.get("prompt_feedback") or {}).get("block_reason"):
+        return f"prompt blocked: {getattr(reason, 'name', reason)}".lower()
+    names = ("finish_reason", "stop_reason", "stopReason", "done_reason", "status")
+    reasons = [(metadata.get("incomplete_details") or {}).get("reason"), *map(metadata.get, names)]
+    return next((str(each).lower() for each in reasons if each and each != "in_progress"), "")
+
+
+def check_ending(settings: ModelSettings, message: Any, endings: Collection[str]) -> bool:
+    """Return whether the answer stopped at a token limit.
+
+    Raises:
+        ModelError: It was refused or filtered, or it broke off.
+    """
+    metadata = message.response_metadata
+    blocks = message.content if isinstance(message.content, list) else []
+    parts = [message.additional_kwargs, message.additional_kwargs.get(EXTRAS), *blocks]
+    refusal = "".join(part.get("refusal") or "" for part in parts if isinstance(part, dict))
+    if refusal or "refusal" in endings:
+        explanation = (metadata.get("stop_details") or {}).get("explanation")
+        raise failures.declined(refusal or explanation or str(message.text))
+    unfinished = [ending for ending in endings if not _COMPLETE.fullmatch(ending)]
+    for ending in unfinished:
+        if _FILTERED.search(ending):
+            raise failures.filtered(ending)
+        if not _TRUNCATED.fullmatch(ending):
+            raise failures.incomplete(settings, ending)
+    is_expected = settings.provider != "other" or metadata.get("model_provider") in _REPORT_ENDINGS
+    if is_expected and not endings:
+        raise failures.incomplete(settings)
+    return bool(unfinished)
+
+
+# Separates a model's reasoning from its answer.
+
+_OPEN, _CLOSE = "<think>", "</think>"
+_LONE_CLOSE = re.compile(rf"^{_CLOSE}|{_CLOSE}$", re.M)
+
+
+class ThinkFilter:
+    """Removes a leading ``<think>`` block from streamed text, wherever the chunks are split."""
+
+    def __init__(self) -> None:
+        self._held = ""
+        self._is_answering = False
+
+    def feed(self, text: str) -> str:
+        """Return the part of the answer that a chunk adds."""
+        if self._is_answering:
+            return text
+        self._held += text
+        start = self._held.lstrip()
+        if _OPEN.startswith(start):
+            return ""
+        answer = start.partition(_CLOSE)[2].lstrip() if start.startswith(_OPEN) else self._held
+        self._is_answering = bool(answer)
+        return answer
+
+
+def split_thinking(text: str) -> tuple[str, str]:
+    """Return the reasoning and the answer. Tags that an answer only mentions stay in it."""
+    if text.lstrip().startswith(_OPEN):
+        reasoning, _, answer = text.lstrip().removeprefix(_OPEN).partition(_CLOSE)
+        return reasoning.strip(), answer.lstrip()
+    if match := _LONE_CLOSE.search(text):  # some templates put the opening tag in the prompt
+        reasoning, answer = text[: match.start()], text[match.end() :].lstrip()
+        if answer and _OPEN not in reasoning and reasoning.count("```") % 2 == 0:
+            return reasoning.strip(), answer
+    return "", text
+
+
+def reasoning_of(message: Any) -> str:
+    """Return the reasoning that a LangChain message has outside its text."""
+    fields = {**message.additional_kwargs, **message.additional_kwargs.get(EXTRAS, {})}
+    for name in ("reasoning_content", "reasoning"):
+        if isinstance(text := fields.get(name), str) and text:
+            return text
+    return "".join(block.get("reasoning") or "" for block in message.content_blocks)

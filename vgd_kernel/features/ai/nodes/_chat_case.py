@@ -18,7 +18,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.type_names import builtin_type
 
-MOST_RECORDED_CHARACTERS = 200_000
+MAX_RECORDED_CHARS = 200_000
 """The limit for one property as JSON; a larger one does not belong in a flow file."""
 
 _NOT_REPLAYED = frozenset({"_msgid", "chat", "history", "images", "piece", "session", "usage"})
@@ -26,7 +26,7 @@ _NOT_REPLAYED = frozenset({"_msgid", "chat", "history", "images", "piece", "sess
 
 def _recorded(msg: Mapping[str, Any]) -> Json:
     plain = {key: to_jsonable(value) for key, value in msg.items() if key not in _NOT_REPLAYED}
-    return {k: v for k, v in plain.items() if len(json.dumps(v)) <= MOST_RECORDED_CHARACTERS}
+    return {k: v for k, v in plain.items() if len(json.dumps(v)) <= MAX_RECORDED_CHARS}
 
 
 def _expected(payload: Any) -> Json:
@@ -39,7 +39,7 @@ def _expected(payload: Any) -> Json:
     return _recorded({"payload": payload})
 
 
-class Steps:
+class StepRecorder:
     """Records `ChatTurn.steps`. An agent's tool calls are part of the agent's step."""
 
     def __init__(self, steps: list[Json], configs: Mapping[str, Node]) -> None:
@@ -124,18 +124,18 @@ def case_of(
             stubs.setdefault(step["node"], []).append(step["gave"])
         if "got" in step and "gave" in step and (is_stub or step["kind"] == "out"):
             arrivals.setdefault(step["node"], []).append(step["got"])
-    given = []
+    inputs = []
     for index, turn in enumerate(answered):
         image = images.get(turn.id, "")
-        if not is_live and len(image) > MOST_RECORDED_CHARACTERS:
+        if not is_live and len(image) > MAX_RECORDED_CHARS:
             image = ""  # no model will look at it
         msg = chat_message(
             turn.text, "test", image, answered[:index], passages[turn.id], turn.document
         )
-        given.append(Given(node=node, msg=msg))
+        inputs.append(Given(node=node, msg=msg))
     return FlowCase(
         name=name,
-        given=tuple(given),
+        given=tuple(inputs),
         # a model that streams sends pieces between the answers
         expect=tuple(
             Expected(node=id, messages=tuple(messages), mode="contains" if is_live else "subset")

@@ -13,10 +13,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Concatenate, TypeVar
 
 from vgd_kernel.features.ai.attachments import Attachment
-from vgd_kernel.features.ai.nodes._chat_case import Steps
+from vgd_kernel.features.ai.nodes._chat_case import StepRecorder
 from vgd_kernel.features.ai.nodes._chat_store import ChatStore
 from vgd_kernel.features.ai.nodes._chat_turn import (
-    MOST_ANSWER_CHARACTERS,
+    MAX_RESPONSE_CHARS,
     ChatTurn,
     Json,
     State,
@@ -68,7 +68,7 @@ class Conversations:
         """No file is opened until the first message."""
         self.ctx = ctx
         self.config = config
-        self.answering: dict[str, Answering] = {}
+        self.answering: dict[str, OpenTurn] = {}
         self.beginning: set[str] = set()
         self.url = ""
         self.uploads = Uploads(ctx)
@@ -165,7 +165,7 @@ class Conversations:
             for turn in stored
         ]
 
-    async def begin_single(self, visitor: str, text: str, image: str, msg: Message) -> Answering:
+    async def begin_single(self, visitor: str, text: str, image: str, msg: Message) -> OpenTurn:
         """Begin a conversation of one turn, for a client that sends its own history in ``msg``."""
         ctx, session = self.ctx, secrets.token_hex(12)
         turn = ChatTurn(secrets.token_hex(8), session, ctx.time(), text, bool(image))
@@ -178,14 +178,14 @@ class Conversations:
     def _current(self, turn: ChatTurn) -> ChatTurn:
         """Return a stored turn's current state; one that was waiting survives a restart."""
         if turn.is_open and turn.id not in self.answering:
-            asked = {question.id for question in self.ctx.open_questions()}
-            if any(question["id"] in asked for question in turn.questions):
+            open_ids = {question.id for question in self.ctx.open_questions()}
+            if any(question["id"] in open_ids for question in turn.questions):
                 self._follow(turn)
             else:
                 turn.state, turn.error = "failed", INTERRUPTED
         if (answering := self.answering.get(turn.id)) is None:
             return turn
-        answering.look_at_questions()
+        answering.refresh_questions()
         return answering.turn
 
     async def finish(self, id: str, node: str, msg: Message) -> None:
@@ -236,7 +236,7 @@ class Conversations:
             answering.end("failed", text)
 
     def _follow(self, turn: ChatTurn) -> None:
-        self.answering[turn.id] = Answering(
+        self.answering[turn.id] = OpenTurn(
             self.ctx, turn, self._save, timeout_s=self.config.timeout_s, streams=self.config.stream
         )
 
@@ -255,7 +255,7 @@ class Conversations:
             await self.write(answering.turn)
 
 
-class Answering:
+class OpenTurn:
     """Tracks an open turn by observing its message's chunks, questions and errors.
 
     The turn finishes when its message reaches a *chat out* node or, in a flow without one, when a
@@ -279,13 +279,13 @@ class Answering:
         self._timeout_s = timeout_s
         self._streams = streams
         self._configs = witnessing(ctx).configs()
-        self._steps = Steps(turn.steps, self._configs)
+        self._steps = StepRecorder(turn.steps, self._configs)
         self._stream = self._error = ""
         self._usage_before: dict[str, Any] = {}
         self._changed = asyncio.Event()
         self._timer: Timer | None = None
         self._since_s = ctx.now()
-        self._forget = (ctx.follow(turn.id, self._hear), witnessing(ctx).witness(turn.id, self))
+        self._forget = (ctx.follow(turn.id, self._on_chunk), witnessing(ctx).witness(turn.id, self))
         self._touch()
 
     async def change_after(self, revision: int, wait_s: float) -> None:
@@ -302,7 +302,7 @@ class Answering:
         self._error = ""
         self._usage_before[node] = msg.get("usage")
         self._steps.began(node, msg)
-        self.look_at_questions()
+        self.refresh_questions()
         self._touch()
 
     def ended(self, node: str, msg: Message) -> None:
@@ -319,12 +319,12 @@ class Answering:
         else:
             self._touch()
 
-    def _hear(self, piece: Piece, payload: Any) -> None:
+    def _on_chunk(self, piece: Piece, payload: Any) -> None:
         turn = self.turn
         if piece.kind == TEXT and self._streams and isinstance(payload, str):
             before = turn.answer if piece.id == self._stream else ""
             self._stream = piece.id
-            turn.answer = before + payload[: max(0, MOST_ANSWER_CHARACTERS - len(before))]
+            turn.answer = before + payload[: max(0, MAX_RESPONSE_CHARS - len(before))]
         elif piece.kind == "tool":
             self._stream = ""  # what comes after a tool replaces what led up to it
             turn.take_tool(payload)
@@ -337,7 +337,7 @@ class Answering:
     def finish(self, node: str, msg: Message) -> None:
         """End with the message that reached a *chat out* node."""
         turn, error = self.turn, msg.get("error")
-        self.look_at_questions()
+        self.refresh_questions()
         if isinstance(error, Mapping) and msg.get("payload") == turn.text:  # as a catch node has it
             self.end("failed", str(error.get("message", "")))
             return
@@ -380,7 +380,7 @@ class Answering:
         self._enter("working" if is_last and self.turn.state == "waiting" else self.turn.state)
         self._touch()
 
-    def look_at_questions(self) -> None:
+    def refresh_questions(self) -> None:
         """Notice the questions that were answered on the canvas, in Python or by HTTP."""
         if self.turn.state == "waiting":
             still_open = {question.id for question in self._ctx.open_questions()}
@@ -422,9 +422,9 @@ class Answering:
             self._timer.cancel()
         if self.turn.state == "working":
             wait_s = min(AFTER_ERROR_S, self._timeout_s) if self._error else self._timeout_s
-            self._timer = self._ctx.after(wait_s, self._give_up)
+            self._timer = self._ctx.after(wait_s, self._time_out)
 
-    def _give_up(self) -> None:
+    def _time_out(self) -> None:
         self.end(
             "failed",
             self._error

@@ -21,17 +21,22 @@ from functools import cache
 from importlib.resources import files
 from typing import Any
 
+from vgd_kernel.features.ai.nodes._chat_backend import (
+    IMAGE_BYTES,
+    READ_OPERATIONS,
+    WRITE_OPERATIONS,
+    ChatBackend,
+)
 from vgd_kernel.features.ai.nodes._chat_conversations import Conversations, StoreError
-from vgd_kernel.features.ai.nodes._chat_desk import DOING, IMAGE_BYTES, READING, ChatDesk
 from vgd_kernel.features.ai.nodes._chat_uploads import DOCUMENT_BYTES
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.http import RateLimiter, TooLargeError, read_all
 
-PER_MINUTE_OF_ONE = 20
-PER_MINUTE_OF_ALL = 120
+VISITOR_PER_MINUTE = 20
+TOTAL_PER_MINUTE = 120
 """Message limits; anyone can become a new visitor, so only the total stops a script."""
 
-MOST_REQUESTS = 256
+MAX_REQUESTS = 256
 """The limit of concurrent requests; each open response holds one."""
 
 BODY_S = 30.0
@@ -88,12 +93,12 @@ class ChatPage:
 
     def __init__(self, chat: Conversations) -> None:
         self._chat = chat
-        self._rate_of_one = RateLimiter(PER_MINUTE_OF_ONE, strict=True)
-        self._rate_of_all = RateLimiter(PER_MINUTE_OF_ALL, strict=True)
+        self._visitor_rate = RateLimiter(VISITOR_PER_MINUTE, strict=True)
+        self._total_rate = RateLimiter(TOTAL_PER_MINUTE, strict=True)
         self._requests = 0
 
     @property
-    def _most_bytes(self) -> int:
+    def _max_bytes(self) -> int:
         config = self._chat.config
         file_bytes = IMAGE_BYTES * config.images
         file_bytes += DOCUMENT_BYTES * self._chat.takes_documents(is_visitor=True)
@@ -131,7 +136,7 @@ class ChatPage:
             raise _RefusedError(
                 405, f"Method {scope['method']} is not allowed; expected GET or POST."
             )
-        if self._requests > MOST_REQUESTS:
+        if self._requests > MAX_REQUESTS:
             raise _RefusedError(503, "The chat has too many active users. Try again shortly.")
         secret = headers.get(b"x-chat-visitor", b"")
         if not _VISITOR.fullmatch(secret):
@@ -140,25 +145,25 @@ class ChatPage:
         name, args = _question(await self._body(headers, receive))
         if name == "say":
             self._count_message(visitor)
-        return _json(200, {"value": await ChatDesk(self._chat, visitor).question(name)(**args)})
+        return _json(200, {"value": await ChatBackend(self._chat, visitor).question(name)(**args)})
 
     async def _body(self, headers: Mapping[bytes, bytes], receive: Receive) -> bytes:
         length = headers.get(b"content-length", b"").decode("latin-1")
         try:
             async with asyncio.timeout(BODY_S):
-                return await read_all(receive, self._most_bytes, length) or b""
+                return await read_all(receive, self._max_bytes, length) or b""
         except TimeoutError:
             raise _RefusedError(408, f"The request timed out after {BODY_S:g} s.") from None
         except TooLargeError:
-            text = f"The request is larger than {self._most_bytes:,} bytes."
+            text = f"The request is larger than {self._max_bytes:,} bytes."
             raise _RefusedError(413, text) from None
 
     def _count_message(self, visitor: str) -> None:
         now_s = self._chat.ctx.now()
-        if self._rate_of_one.wait_s(visitor, now_s) or self._rate_of_all.wait_s("", now_s):
+        if self._visitor_rate.wait_s(visitor, now_s) or self._total_rate.wait_s("", now_s):
             raise _RefusedError(429, "Too many messages. Wait a minute and try again.")
-        self._rate_of_one.count(visitor, now_s)
-        self._rate_of_all.count("", now_s)
+        self._visitor_rate.count(visitor, now_s)
+        self._total_rate.count("", now_s)
 
 
 async def _page(headers: Mapping[bytes, bytes]) -> Answer:
@@ -174,13 +179,16 @@ async def _page(headers: Mapping[bytes, bytes]) -> Answer:
 
 def _question(body: bytes) -> tuple[str, dict[str, Any]]:
     try:
-        asked = json.loads(body)
+        request = json.loads(body)
     except (ValueError, RecursionError):
-        asked = None
-    match asked:
-        case {"name": str(name), "args": dict(args)} if name in (*READING, *DOING):
+        request = None
+    match request:
+        case {"name": str(name), "args": dict(args)} if name in (
+            *READ_OPERATIONS,
+            *WRITE_OPERATIONS,
+        ):
             return name, args
-    names = ", ".join(sorted((*READING, *DOING)))
+    names = ", ".join(sorted((*READ_OPERATIONS, *WRITE_OPERATIONS)))
     raise FlowError(
         f'Expected JSON such as {{"name": NAME, "args": {{…}}}}, where NAME is one of {names}.'
     )

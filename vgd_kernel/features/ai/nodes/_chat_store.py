@@ -11,13 +11,13 @@ from typing import Any
 from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, Json
 from vgd_kernel.system.sqlite import connect
 
-MOST_OF_VISITORS = 2_000
+MAX_VISITOR_CONVERSATIONS = 2_000
 """Limits visitor conversations, to protect the disk. The oldest go first, rated ones last."""
 
-MOST_IMAGE_BYTES = 256 * 2**20
+MAX_IMAGE_BYTES = 256 * 2**20
 """The limit for all images, and separately for all documents. Eviction keeps the turns."""
 
-MOST_LISTED = 200
+MAX_LISTED = 200
 
 _TABLES = """
 CREATE TABLE IF NOT EXISTS conversations (
@@ -73,7 +73,7 @@ class ChatStore:
             f"SELECT id, title, time, visitor FROM conversations c WHERE {_VISIBLE} "  # noqa: S608
             "ORDER BY time DESC, rowid DESC LIMIT :most",
             visitor=visitor,
-            most=MOST_LISTED,
+            most=MAX_LISTED,
         )
         return [
             {"id": id, "title": title, "time": time, "of_visitor": visitor is None and bool(owner)}
@@ -137,7 +137,7 @@ class ChatStore:
                     "WHERE node = ? AND visitor != '' AND id != ? ORDER BY EXISTS (SELECT 1 FROM "
                     "turns WHERE conversation = c.id AND rating != 0) DESC, time DESC "
                     "LIMIT -1 OFFSET ?)",
-                    (self._node, turn.conversation, MOST_OF_VISITORS - 1),
+                    (self._node, turn.conversation, MAX_VISITOR_CONVERSATIONS - 1),
                 )
 
     def save(self, id: str, rating: int, record: str) -> None:
@@ -157,5 +157,5 @@ def _attach(connection: sqlite3.Connection, table: str, turn: str, data: str) ->
     connection.execute(
         f"DELETE FROM {table} WHERE turn IN (SELECT turn FROM (SELECT turn, sum(size) "  # noqa: S608
         f"OVER (ORDER BY rowid DESC) AS total FROM {table}) WHERE total > ?)",
-        (MOST_IMAGE_BYTES,),
+        (MAX_IMAGE_BYTES,),
     )

@@ -15,16 +15,16 @@ from vgd_kernel.model.well_formed import well_formed
 State = Literal["working", "waiting", "done", "stopped", "failed"]
 Json = dict[str, Any]
 
-MOST_ANSWER_CHARACTERS = 200_000
+MAX_RESPONSE_CHARS = 200_000
 """Some 50,000 tokens; a longer answer is cut in the chat, not in the flow."""
 
-MOST_DETAIL_CHARACTERS = 4_000
+MAX_DETAIL_CHARS = 4_000
 """The limit for a tool's arguments and result, a source's text and an error."""
 
-MOST_DETAILS = 100
+MAX_DETAILS = 100
 """Tool calls, and sources, of one turn."""
 
-MOST_EXCHANGES = 20
+MAX_EXCHANGES = 20
 """The limit for ``msg.history``."""
 
 HIDDEN_ERROR = "The flow could not respond. Try again later."
@@ -104,7 +104,7 @@ class ChatTurn:
         id = str(call.get("id") or len(self.tools))
         row = next((row for row in self.tools if row["id"] == id and row["result"] is None), None)
         if row is None:
-            if len(self.tools) >= MOST_DETAILS:
+            if len(self.tools) >= MAX_DETAILS:
                 return
             row = {"id": id, "name": "", "args": "", "result": None, "failed": False}
             self.tools.append(row)
@@ -119,7 +119,7 @@ class ChatTurn:
                 if isinstance(call, Mapping) and "args" in call:
                     self.take_tool(call)
         if isinstance(msg.get("sources"), list):
-            listed = enumerate(msg["sources"][:MOST_DETAILS], 1)
+            listed = enumerate(msg["sources"][:MAX_DETAILS], 1)
             self.sources = [_source(source, number) for number, source in listed]
         self.is_truncated = msg.get("truncated") is True
         self.is_untrusted |= bool(self.sources or msg.get("untrusted"))
@@ -141,7 +141,7 @@ def chat_message(
     document: str = "",
 ) -> Message:
     """Return what a *chat in* node sends for a text that follows some turns."""
-    exchanges = [turn for turn in before if turn.state == "done" and turn.answer][-MOST_EXCHANGES:]
+    exchanges = [turn for turn in before if turn.state == "done" and turn.answer][-MAX_EXCHANGES:]
     history = [
         {"role": role, "content": content}
         for turn in exchanges
@@ -181,7 +181,7 @@ def _cut(text: str, most: int) -> str:
     return f"{well_formed(text[:most])}{rest}"
 
 
-def detail_text(value: Any, most: int = MOST_DETAIL_CHARACTERS) -> str:
+def detail_text(value: Any, most: int = MAX_DETAIL_CHARS) -> str:
     """Return a value as text of a bounded length: a text as it is, anything else as JSON."""
     return _cut(value if isinstance(value, str) else _json_text(value), most)
 
@@ -190,5 +190,5 @@ def answer_text(payload: Any) -> str:
     """Return a payload as Markdown: a text as it is, objects and lists as a block of JSON."""
     if payload is None:
         return ""
-    text = detail_text(payload, MOST_ANSWER_CHARACTERS)
+    text = detail_text(payload, MAX_RESPONSE_CHARS)
     return text if isinstance(payload, (str, int, float)) else f"```json\n{text}\n```"

@@ -16,7 +16,7 @@ from vgd_kernel.model.errors import FlowError
 DOCUMENT_BYTES = 5_000_000
 """Largest file; as base64 it fits a WebSocket message of Jupyter."""
 
-MOST_CHARACTERS, MOST_PASSAGES = 500_000, 2_000
+MAX_CHARACTERS, MAX_PASSAGES = 500_000, 2_000
 """Limits for all documents of a conversation, since each of its messages carries them."""
 
 READ_S = 25.0
@@ -88,10 +88,10 @@ def passages_of(documents: Iterable[tuple[str, list[Json] | None]]) -> list[Json
             raise FlowError(f"{name} is no longer stored. Attach it to a new conversation.")
         passages += own
     size = sum(len(each["text"]) + len(each["citation"]) for each in passages)
-    if size > MOST_CHARACTERS or len(passages) > MOST_PASSAGES:
+    if size > MAX_CHARACTERS or len(passages) > MAX_PASSAGES:
         raise FlowError(
             f"The attached documents have {size:,} characters in {len(passages):,} passages; a "
-            f"conversation takes {MOST_CHARACTERS:,} characters and {MOST_PASSAGES:,} passages. "
+            f"conversation takes {MAX_CHARACTERS:,} characters and {MAX_PASSAGES:,} passages. "
             "Attach a shorter document."
         )
     return passages

@@ -11,21 +11,22 @@ import hmac
 import json
 import math
 from collections.abc import AsyncIterator, Iterator
-from typing import Any
+from typing import Any, Literal
 
-from vgd_kernel.features.ai.nodes._chat_conversations import Answering, Conversations, StoreError
-from vgd_kernel.features.ai.nodes._chat_desk import (
+from pydantic import BaseModel, ConfigDict, Field, ValidationError
+
+from vgd_kernel.features.ai.nodes._chat_backend import (
     IMAGE_BYTES,
-    LONGEST_WAIT_S,
-    MOST_TURNS,
-    ChatDesk,
+    MAX_TURNS,
+    MAX_WAIT_S,
+    ChatBackend,
 )
-from vgd_kernel.features.ai.nodes._chat_page import BODY_S, MOST_REQUESTS
+from vgd_kernel.features.ai.nodes._chat_conversations import Conversations, OpenTurn, StoreError
+from vgd_kernel.features.ai.nodes._chat_page import BODY_S, MAX_REQUESTS
 from vgd_kernel.features.ai.nodes._chat_store import ChatStore
-from vgd_kernel.features.ai.nodes._chat_turn import MOST_ANSWER_CHARACTERS, ChatTurn, Json
-from vgd_kernel.features.ai.nodes._completion_request import CompletionRequest
-from vgd_kernel.features.ai.overrides import OVERRIDES
-from vgd_kernel.model import Node
+from vgd_kernel.features.ai.nodes._chat_turn import MAX_RESPONSE_CHARS, ChatTurn, Json
+from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
+from vgd_kernel.model import Message, Node
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.model.platform_context import platform
@@ -33,7 +34,7 @@ from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.system.http import RateLimiter, TooLargeError, read_all
 
-MOST_BYTES = 3 * IMAGE_BYTES
+MAX_BYTES = 3 * IMAGE_BYTES
 _VISITOR = "api"
 _WRITERS = ("agent", "answer", "chat")
 
@@ -71,12 +72,125 @@ def serve_completions(chat: Conversations, key: str) -> None:
             ctx.status("green", "dot", f"API on port {server.port}")
 
 
+# Parses an OpenAI chat completions request into a flow message.
+
+_NEUTRAL: dict[str, tuple[Any, ...]] = {
+    "frequency_penalty": (0,),
+    "functions": ([],),
+    "logit_bias": ({},),
+    "logprobs": (False,),
+    "modalities": (["text"],),
+    "n": (1,),
+    "presence_penalty": (0,),
+    "response_format": ({"type": "text"},),
+    "stop": ([], ""),
+    "tool_choice": ("auto", "none"),
+    "tools": ([],),
+    "top_p": (1,),
+}
+"""Values that ask for nothing; many clients always send them."""
+
+_LABELS = ("metadata", "safety_identifier", "user")
+"""Parameters that only describe the request."""
+
+
+class _Text(BaseModel):
+    type: Literal["text"]
+    text: str
+
+
+class _Address(BaseModel):
+    url: str
+
+
+class _Image(BaseModel):
+    type: Literal["image_url"]
+    image_url: _Address
+
+
+class _Turn(BaseModel):
+    role: Literal["system", "developer", "user", "assistant"]
+    content: list[_Text | _Image] | str
+
+    @property
+    def text(self) -> str:
+        if isinstance(self.content, str):
+            return self.content
+        return "\n".join(part.text for part in self.content if isinstance(part, _Text))
+
+    @property
+    def images(self) -> list[str]:
+        parts = [] if isinstance(self.content, str) else self.content
+        return [part.image_url.url for part in parts if isinstance(part, _Image)]
+
+
+class CompletionRequest(BaseModel):
+    """The body of a request."""
+
+    model_config = ConfigDict(extra="allow")
+
+    model: str
+    messages: list[_Turn] = Field(min_length=1)
+    stream: bool | None = None
+    stream_options: dict[str, Any] | None = None
+
+    @classmethod
+    def read(cls, body: bytes) -> CompletionRequest:
+        """Parse a body.
+
+        Raises:
+            FlowError: It is invalid, or asks for something that a flow cannot provide.
+        """
+        try:
+            request = cls.model_validate_json(body)
+        except ValidationError as error:
+            first = error.errors()[0]
+            place = ".".join(map(str, first["loc"][:3])) or "request body"
+            raise FlowError(f"Invalid {place}: {first['msg']}.") from None
+        if request.messages[-1].role != "user":
+            raise FlowError('The last message must have the role "user".')
+        if len(request.messages[-1].images) > 1:
+            raise FlowError("The message has several images. Send one at a time.")
+        return request
+
+    def properties(self) -> Message:
+        """Return the properties of the flow's message, except for its payload.
+
+        Raises:
+            FlowError: A parameter is invalid or unsupported.
+        """
+        *earlier, last = self.messages
+        history = [
+            {"role": turn.role, "content": turn.text or "[image]" * len(turn.images)}
+            for turn in earlier
+            if turn.role in ("user", "assistant")
+        ]
+        msg: Message = {"history": history, "parameters": dict(self.model_extra or {})}
+        if overrides := self._overrides():
+            msg[OVERRIDES] = overrides
+        if system := [turn.text for turn in earlier if turn.role in ("system", "developer")]:
+            msg["system"] = "\n\n".join(system)
+        if last.images:
+            msg["images"] = last.images
+        return msg
+
+    def _overrides(self) -> dict[str, Any]:
+        parameters = {
+            name: value
+            for name, value in (self.model_extra or {}).items()
+            if name not in _LABELS and value not in (None, *_NEUTRAL.get(name, ()))
+        }
+        if "max_completion_tokens" in parameters:
+            parameters["max_tokens"] = parameters.pop("max_completion_tokens")
+        return read_overrides(parameters)
+
+
 class CompletionsApi:
     """Serves ``chat/completions`` and ``models``."""
 
     def __init__(self, chat: Conversations, key: str) -> None:
         self._chat = chat
-        self._desk = ChatDesk(chat, _VISITOR)
+        self._backend = ChatBackend(chat, _VISITOR)
         self._authorization = f"Bearer {key}".encode()
         self._rate = RateLimiter(chat.config.api_per_minute, strict=True)
         self._requests = 0
@@ -96,7 +210,7 @@ class CompletionsApi:
             self._chat.ctx.log(str(error), level="error")
             failure = _ApiError(500, "unavailable", "The chat is unavailable.")
         except TooLargeError:
-            failure = _ApiError(413, "too_large", f"The request exceeds {MOST_BYTES:,} bytes.")
+            failure = _ApiError(413, "too_large", f"The request exceeds {MAX_BYTES:,} bytes.")
         except TimeoutError:
             failure = _ApiError(408, "timeout", f"The request timed out after {BODY_S:g} s.")
         except FlowError as error:
@@ -110,7 +224,7 @@ class CompletionsApi:
         if not hmac.compare_digest(headers.get(b"authorization", b""), self._authorization):
             text = "Missing or invalid API key. Send the header Authorization: Bearer KEY."
             raise _ApiError(401, "invalid_api_key", text, {"www-authenticate": "Bearer"})
-        name = (await self._desk.about())["title"]
+        name = (await self._backend.about())["title"]
         model = {"id": name, "object": "model", "created": 0, "owned_by": "visualgriddev"}
         pages = {"models": {"object": "list", "data": [model]}, f"models/{name}": model}
         path = scope["path"][len(scope["root_path"]) :].strip("/")
@@ -122,46 +236,46 @@ class CompletionsApi:
         self._admit()
         async with asyncio.timeout(BODY_S):
             length = headers.get(b"content-length", b"").decode("latin-1")
-            request = CompletionRequest.read(await read_all(receive, MOST_BYTES, length) or b"")
+            request = CompletionRequest.read(await read_all(receive, MAX_BYTES, length) or b"")
         if request.model != name:
             text = f'The model "{request.model:.100}" does not exist. Use "{name}".'
             raise _ApiError(404, "model_not_found", text)
-        answering = await self._begin(request)
-        watcher = asyncio.create_task(_stop_on_disconnect(receive, answering))
+        open_turn = await self._begin(request)
+        watcher = asyncio.create_task(_stop_on_disconnect(receive, open_turn))
         try:
-            await (self._stream if request.stream else self._complete)(request, answering, send)
+            await (self._stream if request.stream else self._complete)(request, open_turn, send)
         finally:
             watcher.cancel()
-            answering.end("stopped")
-            await self._chat.forget(answering.turn.conversation)
+            open_turn.end("stopped")
+            await self._chat.forget(open_turn.turn.conversation)
 
     def _admit(self) -> None:
         now_s = self._chat.ctx.now()
-        if self._requests > MOST_REQUESTS:
+        if self._requests > MAX_REQUESTS:
             raise _ApiError(503, "overloaded", "Too many open requests. Try again shortly.")
         if wait_s := math.ceil(self._rate.wait_s("", now_s)):
             text = f"Too many requests. Try again in {wait_s} s."
             raise _ApiError(429, "rate_limit_exceeded", text, {"retry-after": str(wait_s)})
         self._rate.count("", now_s)
         try:
-            self._desk.check_ready()
+            self._backend.check_ready()
         except FlowError as error:
             raise _ApiError(503, "unavailable", str(error)) from None
 
-    async def _begin(self, request: CompletionRequest) -> Answering:
+    async def _begin(self, request: CompletionRequest) -> OpenTurn:
         *earlier, last = request.messages
-        if len(earlier) >= 2 * MOST_TURNS:
-            raise FlowError(f"There are more than {2 * MOST_TURNS} messages. Send fewer.")
+        if len(earlier) >= 2 * MAX_TURNS:
+            raise FlowError(f"There are more than {2 * MAX_TURNS} messages. Send fewer.")
         image, msg = "".join(last.images), request.properties()
         if OVERRIDES in msg and not self._has_model():
             raise FlowError(
                 f"This flow has no model to apply {', '.join(msg[OVERRIDES])} to. Send the request "
                 "without model parameters."
             )
-        self._desk._check_message(last.text, image)
+        self._backend._check_message(last.text, image)
         for turn in earlier:
             if turn.role != "assistant" and turn.text.strip():
-                self._desk._check_message(turn.text, "")
+                self._backend._check_message(turn.text, "")
         if self._has_untrusted is None:
             is_stored = await self._chat.stored(ChatStore.has_untrusted, _VISITOR)
             self._has_untrusted = self._has_untrusted or is_stored
@@ -169,10 +283,10 @@ class CompletionsApi:
             msg["untrusted"] = True
         return await self._chat.begin_single(_VISITOR, last.text, image, msg)
 
-    async def _complete(self, request: CompletionRequest, answering: Answering, send: Any) -> None:
-        turn = answering.turn
+    async def _complete(self, request: CompletionRequest, open_turn: OpenTurn, send: Any) -> None:
+        turn = open_turn.turn
         while turn.is_open:
-            await answering.change_after(turn.revision, LONGEST_WAIT_S)
+            await open_turn.change_after(turn.revision, MAX_WAIT_S)
         ending, usage = self._outcome(turn)
         message = {"role": "assistant", "content": turn.answer, "refusal": None}
         choice = {"index": 0, "message": message, "logprobs": None, "finish_reason": ending}
@@ -184,8 +298,8 @@ class CompletionsApi:
         }
         await _respond(send, 200, body)
 
-    async def _stream(self, request: CompletionRequest, answering: Answering, send: Any) -> None:
-        turn, has_begun = answering.turn, False
+    async def _stream(self, request: CompletionRequest, open_turn: OpenTurn, send: Any) -> None:
+        turn, has_begun = open_turn.turn, False
         head = {**_head(request, turn), "object": "chat.completion.chunk"}
 
         async def event(data: str) -> None:
@@ -203,7 +317,7 @@ class CompletionsApi:
             await event(json.dumps({**head, "choices": [choice], **more}))
 
         try:
-            async for text in _additions(answering, is_live=self._is_unedited()):
+            async for text in _additions(open_turn, is_live=self._is_unedited()):
                 await chunk({"content": text})
             ending, usage = self._outcome(turn)
             await chunk({}, ending, sources=turn.sources)
@@ -230,7 +344,7 @@ class CompletionsApi:
             "completion_tokens": written,
             "total_tokens": read + written,
         }
-        is_cut = turn.is_truncated or len(turn.answer) > MOST_ANSWER_CHARACTERS
+        is_cut = turn.is_truncated or len(turn.answer) > MAX_RESPONSE_CHARS
         return "length" if is_cut else "stop", usage if has_details else None
 
     def _is_unedited(self) -> bool:
@@ -261,9 +375,9 @@ class CompletionsApi:
                     yield id, config
 
 
-async def _additions(answering: Answering, *, is_live: bool) -> AsyncIterator[str]:
+async def _additions(open_turn: OpenTurn, *, is_live: bool) -> AsyncIterator[str]:
     """Yield an answer as it grows, and empty text to keep a silent connection open."""
-    turn, sent, calls = answering.turn, "", 0
+    turn, sent, calls = open_turn.turn, "", 0
     while turn.is_open or turn.state == "done":
         revision, answer, is_done = turn.revision, turn.answer, not turn.is_open
         if (is_live or is_done) and not sent.endswith(answer):
@@ -278,14 +392,14 @@ async def _additions(answering: Answering, *, is_live: bool) -> AsyncIterator[st
             yield addition
         if is_done:
             return
-        await answering.change_after(revision, LONGEST_WAIT_S)
+        await open_turn.change_after(revision, MAX_WAIT_S)
         if turn.revision == revision:
             yield ""
 
 
-async def _stop_on_disconnect(receive: Any, answering: Answering) -> None:
+async def _stop_on_disconnect(receive: Any, open_turn: OpenTurn) -> None:
     await receive()  # after the body, the only event is the disconnect
-    answering.end("stopped")
+    open_turn.end("stopped")
 
 
 def _head(request: CompletionRequest, turn: ChatTurn) -> Json:

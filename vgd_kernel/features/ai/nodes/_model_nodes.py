@@ -13,7 +13,7 @@ from vgd_kernel.model import Context, Message, Receive, code_field, config_field
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.pieces import END, piece_of
 
-MESSAGES_PER_PLACE = 4
+MESSAGES_PER_SLOT = 4
 """Concurrent messages per model request slot, since some wait for a tool or a session."""
 
 
@@ -78,7 +78,7 @@ def handler(
             ctx.status("red", "ring", f"failed: {error.code}")
             raise
 
-    return ctx.parallel(reporting, at_once=client.at_once * MESSAGES_PER_PLACE, in_order=in_order)
+    return ctx.parallel(reporting, at_once=client.at_once * MESSAGES_PER_SLOT, in_order=in_order)
 
 
 def report(ctx: Context, msg: Message, usage: Usage, reply: Reply | None = None) -> None:

@@ -18,13 +18,13 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.tool_context import own_session
 
-MOST_SESSIONS = 1_000
+MAX_SESSIONS = 1_000
 """The limit per node; the least recently used session is evicted."""
 
-MOST_CHARACTERS = 400_000
+MAX_CHARACTERS = 400_000
 """The limit per session, about 100,000 tokens; older exchanges are dropped."""
 
-LONGEST_ID = 200
+MAX_ID_LENGTH = 200
 
 _KEY = f"{LASTING}session:"
 
@@ -49,10 +49,10 @@ def session_of(msg: Message) -> str:
         FlowError: It is not a short text or a whole number.
     """
     id = own_session(msg)
-    if id is None or (isinstance(id, (str, int)) and len(str(id)) <= LONGEST_ID):
+    if id is None or (isinstance(id, (str, int)) and len(str(id)) <= MAX_ID_LENGTH):
         return "" if id is None else str(id)
     raise FlowError(
-        f"msg.session is {id!r:.40}; expected a number or a string of at most {LONGEST_ID} "
+        f"msg.session is {id!r:.40}; expected a number or a string of at most {MAX_ID_LENGTH} "
         "characters."
     )
 
@@ -60,10 +60,10 @@ def session_of(msg: Message) -> str:
 class Sessions:
     """The conversations of one node. The empty id stands for one that is never remembered."""
 
-    def __init__(self, ctx: Context, most_exchanges: int) -> None:
+    def __init__(self, ctx: Context, max_exchanges: int) -> None:
         """Take how many exchanges a session remembers, and offer ``sessions`` and ``forget``."""
         self._ctx = ctx
-        self._most_exchanges = most_exchanges
+        self._max_exchanges = max_exchanges
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         ctx.offer("sessions", lambda: [key.removeprefix(_KEY) for key in self._keys()])
         ctx.offer("forget", self.forget)
@@ -75,9 +75,9 @@ class Sessions:
     def read(self, session: str) -> History:
         """Return what a session remembers."""
         record = self._ctx.state.get(_KEY + session)
-        if record is None or not self._most_exchanges:
+        if record is None or not self._max_exchanges:
             return History()
-        return History(record["exchanges"][-self._most_exchanges :], record["untrusted"])
+        return History(record["exchanges"][-self._max_exchanges :], record["untrusted"])
 
     def recall(self, msg: Message) -> History:
         """Return what a message's session remembers; for an unknown one, ``msg.history``.
@@ -86,9 +86,9 @@ class Sessions:
             FlowError: ``msg.history`` is not a list of the user's and the assistant's texts.
         """
         known = self.read(session_of(msg))
-        if known.exchanges or not self._most_exchanges or msg.get("history") is None:
+        if known.exchanges or not self._max_exchanges or msg.get("history") is None:
             return known
-        return History(_exchanges(msg["history"])[-self._most_exchanges :], known.is_untrusted)
+        return History(_exchanges(msg["history"])[-self._max_exchanges :], known.is_untrusted)
 
     async def add(
         self,
@@ -102,23 +102,23 @@ class Sessions:
 
         A session that is new begins with the ``earlier`` exchanges.
         """
-        if not session or not self._most_exchanges:
+        if not session or not self._max_exchanges:
             return
         state, before = self._ctx.state, self.read(session)
         exchanges = [*(before.exchanges or earlier), list(map(_as_words, exchange))]
-        del exchanges[: -self._most_exchanges]
+        del exchanges[: -self._max_exchanges]
         sizes = [
             sum(len(str(turn.get("native") or turn["content"])) for turn in each)
             for each in exchanges
         ]
-        while sum(sizes) > MOST_CHARACTERS:
+        while sum(sizes) > MAX_CHARACTERS:
             del exchanges[0], sizes[0]
         state[_KEY + session] = {
             "exchanges": exchanges,
             "untrusted": before.is_untrusted or is_untrusted,
             "used_s": self._ctx.time(),
         }
-        stale = self._keys()[:-MOST_SESSIONS] if len(state) > MOST_SESSIONS else []
+        stale = self._keys()[:-MAX_SESSIONS] if len(state) > MAX_SESSIONS else []
         for key in stale:
             del state[key]
         await self._ctx.persist(_KEY + session, *stale)

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import base64
+import hashlib
+import io
 import json
+import re
 from typing import Any
 
 from vgd_kernel.features.ai.attachments import ATTACHED
@@ -12,12 +15,13 @@ from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.table_values import own_list
+from vgd_kernel.model.tools import ToolResult
 from vgd_kernel.system.encodings import marked_encoding
 
-MOST_CHARACTERS = 4_000_000
+MAX_CHARACTERS = 4_000_000
 """The limit for one question: about a million tokens, the largest model context."""
 
-MOST_IMAGES, MOST_IMAGE_BYTES = 20, 20 * 1024 * 1024
+MAX_IMAGES, MAX_IMAGE_BYTES = 20, 20 * 1024 * 1024
 """Per question, and per image; providers take about as much."""
 
 _BYTES = (bytes, bytearray, memoryview)
@@ -69,13 +73,13 @@ def question_turn(msg: Message) -> Turn:
         text = f"{text}\n\n{msg['question']}"
     if not text.strip() and not images:
         raise FlowError("msg.payload is empty. Send a question for the model.")
-    if len(text) > MOST_CHARACTERS:
+    if len(text) > MAX_CHARACTERS:
         raise FlowError(
-            f"The question has {len(text):,} characters; the limit is {MOST_CHARACTERS:,}. Split "
+            f"The question has {len(text):,} characters; the limit is {MAX_CHARACTERS:,}. Split "
             "it, or retrieve only the relevant passages."
         )
-    if len(images) > MOST_IMAGES:
-        raise FlowError(f"msg.images has {len(images)} images; the limit is {MOST_IMAGES}.")
+    if len(images) > MAX_IMAGES:
+        raise FlowError(f"msg.images has {len(images)} images; the limit is {MAX_IMAGES}.")
     blocks = [{"type": "image_url", "image_url": {"url": _image_url(image)}} for image in images]
     words = [{"type": "text", "text": text}] if text.strip() else []
     return {"role": "user", "content": [*words, *blocks] if blocks else text}
@@ -110,10 +114,59 @@ def _image_url(image: Any) -> str:
             "or a data: or http(s) URL. Use a file in node to read files."
         )
     size = len(image) * 3 // 4 if is_url else len(image)
-    if size > MOST_IMAGE_BYTES:
-        raise FlowError(
-            f"An image is {size:,} bytes; the limit is {MOST_IMAGE_BYTES:,}. Resize it."
-        )
+    if size > MAX_IMAGE_BYTES:
+        raise FlowError(f"An image is {size:,} bytes; the limit is {MAX_IMAGE_BYTES:,}. Resize it.")
     if is_url:
         return str(image)
     return f"data:image/{_image_type(image)};base64,{base64.b64encode(image).decode()}"
+
+
+_DATA_URL = re.compile(r"data:image/(png|jpeg|gif|webp);base64,[A-Za-z0-9+/=]+")
+
+_MAX_DEPTH = 20
+"""Nesting in which images are looked for."""
+
+
+def split_images(result: ToolResult) -> tuple[Any, dict[str, dict[str, str]]]:
+    """Return a result's value with a label in place of each image, and the images by label.
+
+    Raises:
+        FlowError: There are too many images, or one is too large.
+    """
+    blocks: dict[str, dict[str, str]] = {}
+
+    def add(image: Any) -> str:
+        url = _image_url(image)
+        label = f"[image {hashlib.sha256(url.encode()).hexdigest()[:8]}]"
+        mime_type, _, data = url.removeprefix("data:").partition(";base64,")
+        blocks[label] = {"type": "image", "mime_type": mime_type, "base64": data}
+        if len(blocks) > MAX_IMAGES:
+            raise FlowError(f"The tool ran, but returned more than {MAX_IMAGES} images.")
+        return label
+
+    def labeled(value: Any, parents: tuple[int, ...]) -> Any:
+        if not isinstance(value, (dict, list, tuple)):
+            return add(image) if (image := _as_image(value)) else value
+        if id(value) in parents or len(parents) >= _MAX_DEPTH:
+            return value
+        parents = (*parents, id(value))
+        if isinstance(value, dict):
+            return {key: labeled(item, parents) for key, item in value.items()}
+        return [labeled(item, parents) for item in value]
+
+    value = labeled(result.value, ())
+    for image in filter(None, map(_as_image, result.images)):
+        add(image)
+    return value if blocks else result.value, blocks
+
+
+def _as_image(value: Any) -> Any:
+    """Return the bytes or the data URL of an image; None for any other value."""
+    if isinstance(value, str):
+        return value if _DATA_URL.fullmatch(value) else None
+    if hasattr(type(value), "savefig"):  # Matplotlib
+        value.savefig(file := io.BytesIO(), format="png")
+        return file.getvalue()
+    if hasattr(type(value), "_repr_png_"):  # Pillow
+        value = value._repr_png_()
+    return value if _image_type(value) else None

@@ -25,8 +25,7 @@ from vgd_kernel.features.ai.nodes._model_nodes import CHAT_FORM, COLOR
 from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
 from vgd_kernel.features.ai.nodes._sessions import Sessions, session_of
 from vgd_kernel.features.ai.nodes._structured import ask_for_json
-from vgd_kernel.features.ai.nodes._tool_images import split_images
-from vgd_kernel.features.ai.nodes._turns import as_text, sources_of
+from vgd_kernel.features.ai.nodes._turns import as_text, sources_of, split_images
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, clone, clone_value, code_field
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError, PeerError
@@ -59,16 +58,16 @@ _APPROVED = f"{LASTING}approved:"
 Call = dict[str, Any]
 """``id``, ``name`` and ``args``; ``malformed`` has the arguments' text when it is not JSON."""
 
-MOST_REPEATS = 3
+MAX_REPEATS = 3
 """This many identical calls and outcomes, with nothing new in between, count as a loop."""
 
-MOST_AT_ONCE = 8
+MAX_PARALLEL = 8
 """Read-only calls of one turn that run in parallel."""
 
 _NOT_PASSED = ("arguments", "images", "payload", "self", "sources", "topic", "untrusted")
 """Names that a call or its result uses itself."""
 
-LONGEST_RESULT = 40_000
+MAX_RESULT_CHARS = 40_000
 """Characters of a result that the model reads: about 10,000 tokens."""
 
 REFUSED = "a person refused this call. Do not try it again; tell the user."
@@ -231,7 +230,7 @@ class AgentLoop:
         self._warned: set[tuple[str, str]] = set()
         self._sessions = Sessions(ctx, config.memory)
         self._streams: dict[str, Pieces] = {}  # open while a person decides, by progress
-        self._people = ctx.people(self._go_on, on_change=self._show_waiting)
+        self._people = ctx.people(self._resume, on_change=self._show_waiting)
 
     async def check(self) -> None:
         """Report now what would make every question fail."""
@@ -255,7 +254,7 @@ class AgentLoop:
             trace = TraceContext.of(msg).headers()
             return await self._run(msg, Progress(self._ctx.new_id(), exchange, trace))
 
-    async def _go_on(self, question: Question, answer: Any) -> None:
+    async def _resume(self, question: Question, answer: Any) -> None:
         held, key = clone_value(question.held), _APPROVED + question.id
         progress = Progress(**{**held, "exchange": Exchange(**held["exchange"])})
         try:
@@ -504,7 +503,7 @@ def approval_question(tool: Tool, *, is_untrusted: bool) -> str:
 def next_calls(pending: list[Call], tools: Mapping[str, Tool]) -> list[Call]:
     """Return the read-only calls that come first, or else the first call alone."""
     read_only = {name for name, tool in tools.items() if tool.effect == "reads"}
-    leading = takewhile(lambda call: call["name"] in read_only, pending[:MOST_AT_ONCE])
+    leading = takewhile(lambda call: call["name"] in read_only, pending[:MAX_PARALLEL])
     return list(leading) or pending[:1]
 
 
@@ -542,12 +541,12 @@ def check_progress(records: list[dict[str, Any]]) -> None:
     """
     alike = [{**record, "id": ""} for record in records]
     newest = next(at for at in reversed(range(len(alike))) if alike.index(alike[at]) == at)
-    if alike[newest:].count(alike[-1]) >= MOST_REPEATS:
+    if alike[newest:].count(alike[-1]) >= MAX_REPEATS:
         last = records[-1]
         outcome = as_text(last.get("error", last.get("result")))
         raise CirclingError(
             f'The agent is stuck in a loop: it called "{last["name"]}" with '
-            f"{as_text(last['args']):.200} {MOST_REPEATS} times and always got {outcome!r:.300}. "
+            f"{as_text(last['args']):.200} {MAX_REPEATS} times and always got {outcome!r:.300}. "
             "Improve the tool or its description."
         )
 
@@ -561,5 +560,5 @@ def _transcribed(turn: Turn) -> str:
 
 
 def _cut(text: str) -> str:
-    more = len(text) - LONGEST_RESULT
-    return f"{text[:LONGEST_RESULT]}\n[{more} more characters are left out]" if more > 0 else text
+    more = len(text) - MAX_RESULT_CHARS
+    return f"{text[:MAX_RESULT_CHARS]}\n[{more} more characters are left out]" if more > 0 else text

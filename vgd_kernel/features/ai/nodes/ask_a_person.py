@@ -66,14 +66,14 @@ class AskAPerson(NodeWithCredentials):
             put = paths.setter(self.output or "answer")
         choices = [choice.strip() for choice in self.options if choice.strip()]
 
-        async def go_on(question: Question, answer: Any) -> None:
+        async def resume(question: Question, answer: Any) -> None:
             put(question.msg, answer)
             ctx.send(question.msg)
 
         def show_count(count: int) -> None:
             ctx.status(*(("yellow", "ring", f"{count} waiting") if count else ()))
 
-        people = ctx.people(go_on, on_change=show_count)
+        people = ctx.people(resume, on_change=show_count)
         serve_questions(ctx, self.url, self._credentials["token"], lambda q: q.node == ctx.id)
 
         async def receive(msg: Message) -> None:

@@ -112,14 +112,19 @@ class ChatIn(NodeWithCredentials):
 
     def start(self, ctx: Context) -> Receive:
         """Serve the chat; a message from a test case passes through unrecorded."""
+        from vgd_kernel.features.ai.nodes._chat_backend import (
+            OWNER_OPERATIONS,
+            READ_OPERATIONS,
+            WRITE_OPERATIONS,
+            ChatBackend,
+        )
         from vgd_kernel.features.ai.nodes._chat_conversations import Conversations
-        from vgd_kernel.features.ai.nodes._chat_desk import DOING, OF_OWNER, READING, ChatDesk
 
         chat = Conversations(ctx, self)
         ctx.share(chat)
-        desk = ChatDesk(chat)
-        for name in (*READING, *OF_OWNER, *DOING):
-            ctx.offer(name, desk.question(name), reads=name not in DOING)
+        backend = ChatBackend(chat)
+        for name in (*READ_OPERATIONS, *OWNER_OPERATIONS, *WRITE_OPERATIONS):
+            ctx.offer(name, backend.question(name), reads=name not in WRITE_OPERATIONS)
         if self.page.strip():
             self._serve_page(ctx, chat)
         if self.api.strip():

@@ -116,7 +116,7 @@ class WiredTool:
         self._config = config
         self._open: dict[str, asyncio.Future[Message | str]] = {}  # a text says why it failed
         self._described: tuple[object, ModelTool, Signature] | None = None
-        self._ctx.on_link_return(self._come_back)
+        self._ctx.on_link_return(self._on_return)
         self._ctx.on_unanswered(self._fail)
         ctx.on_close(self._close)
 
@@ -204,7 +204,7 @@ class WiredTool:
         if answer is not None and not answer.done():
             answer.set_result(outcome)
 
-    def _come_back(self, call: str, msg: Message) -> None:
+    def _on_return(self, call: str, msg: Message) -> None:
         piece = piece_of(msg)
         if piece is None or piece.kind == "end":
             self._end(call, msg)

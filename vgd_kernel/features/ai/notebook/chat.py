@@ -129,11 +129,11 @@ class Chat:
             FlowError: The message was rejected.
         """
         timeout_s = to_seconds(timeout_s)
-        said = {"text": text, "conversation": self.conversation}
+        args = {"text": text, "conversation": self.conversation}
         if document:
             file = Path(document)
-            said |= {"document": _data_url(file, "document"), "filename": file.name}
-        turn = self._ask("say", {**said, "image": _data_url(Path(image)) if image else ""})
+            args |= {"document": _data_url(file, "document"), "filename": file.name}
+        turn = self._ask("say", {**args, "image": _data_url(Path(image)) if image else ""})
         self._conversation = turn["conversation"]
         return self._wait(turn, timeout_s)
 
@@ -141,10 +141,10 @@ class Chat:
         """Answer the flow's question, such as an approval request, and wait like `ask`."""
         timeout_s = to_seconds(timeout_s)
         last = self._last()
-        asked = next((each for each in last.questions if each["answer"] is None), None)
-        if asked is None:
+        question = next((each for each in last.questions if each["answer"] is None), None)
+        if question is None:
             raise FlowError("The flow has no pending question. Send a message with chat.ask(text).")
-        args = {"turn": last.id, "question": asked["id"], "answer": answer}
+        args = {"turn": last.id, "question": question["id"], "answer": answer}
         return self._wait(self._ask("reply", args), timeout_s)
 
     def _wait(self, turn: Mapping[str, Any], timeout_s: float) -> ChatReply:
@@ -192,8 +192,8 @@ class Chat:
 
     def case(self, name: str, *, live: bool = False) -> FlowCase:
         """Return the current conversation as a test case; see `add_case`."""
-        asked = {"conversation": self.conversation, "name": name, "live": live}
-        return parse_case(self._ask("case", asked))
+        args = {"conversation": self.conversation, "name": name, "live": live}
+        return parse_case(self._ask("case", args))
 
     def add_case(self, name: str, *, live: bool = False) -> FlowCase:
         """Add the current conversation as a test case, replacing any with the same name.

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 _TIMEOUT_S = 3600.0
 """For all steps of the agent; each step has the chat model's timeout."""
 
-_MOST_PREVIEWS = 12
+_MAX_PREVIEWS = 12
 
 
 def draft_of(
@@ -108,7 +108,7 @@ async def _previews(flow: BaseFlow, draft: Draft, nodes: list[Entry], request: s
     subjects = {f"The file {path} is": {**reader, "path": path} for path in files}
     subjects |= {f"{entry['id']} sends": entry for entry in nodes}
     lines = []
-    for subject, entry in list(subjects.items())[:_MOST_PREVIEWS]:
+    for subject, entry in list(subjects.items())[:_MAX_PREVIEWS]:
         with contextlib.suppress(FlowError):  # the check reports invalid nodes
             preview = await tables.preview([*draft.base, tab, reader], entry)
             if table := preview.get("result"):

@@ -21,7 +21,7 @@ View = Mapping[str, Any]
 """What a canvas shows: ``flow``, ``proposed``, ``selection``, ``tab``, ``errors``, ``samples``."""
 
 _POLL_S = 1.0
-_MOST_REQUESTS = 8
+_MAX_REQUESTS = 8
 """The oldest is canceled beyond this limit, because a closed page never fetches its answer."""
 
 
@@ -49,7 +49,7 @@ class AssistantBackend:
             return {"answer": answer, **await asyncio.to_thread(_proposed, draft)}
 
         self._requests[id] = asyncio.create_task(work()), steps
-        for oldest in list(self._requests)[:-_MOST_REQUESTS]:
+        for oldest in list(self._requests)[:-_MAX_REQUESTS]:
             self.cancel(oldest)
 
     async def poll(self, id: str) -> dict[str, Any]:

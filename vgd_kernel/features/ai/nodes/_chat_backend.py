@@ -23,15 +23,15 @@ from vgd_kernel.model.well_formed import well_formed
 IMAGE_BYTES = 3_000_000
 """Largest image; as base64 it stays below the 5 MB that Anthropic takes."""
 
-MOST_TURNS = 200
+MAX_TURNS = 200
 """The limit for one conversation, which is sent in full when it is opened."""
 
-LONGEST_WAIT_S = 20.0
+MAX_WAIT_S = 20.0
 """The limit for `ChatBackend.watch`; canvases and many proxies time out after 30 s."""
 
-READING = ("about", "conversations", "image", "turns", "watch")
-DOING = ("delete", "rate", "reply", "say", "stop")
-OF_OWNER = ("case", "ratings")
+READ_OPERATIONS = ("about", "conversations", "image", "turns", "watch")
+WRITE_OPERATIONS = ("delete", "rate", "reply", "say", "stop")
+OWNER_OPERATIONS = ("case", "ratings")
 """Read-only operations that the chat page cannot use."""
 
 _BUSY = "A response is still being generated in this conversation. Wait for it, or stop it."
@@ -40,7 +40,7 @@ _SIGNATURES = (b"\x89PNG", b"\xff\xd8\xff", b"GIF8", b"RIFF")
 _TYPES = {"str": (str,), "bool": (bool,), "int": (int,), "float": (int, float)}
 
 
-class ChatDesk:
+class ChatBackend:
     """The chat operations of one user. A page visitor sees only their own conversations."""
 
     def __init__(self, chat: Conversations, visitor: str | None = None) -> None:
@@ -92,7 +92,7 @@ class ChatDesk:
         """Return a turn as soon as it is newer than a revision, or when the time is over."""
         current = await self._turn(turn)
         if (answering := self._chat.answering.get(turn)) is not None and wait_s > 0:
-            await answering.change_after(after, min(wait_s, LONGEST_WAIT_S))
+            await answering.change_after(after, min(wait_s, MAX_WAIT_S))
         return self._view(current)
 
     async def image(self, turn: str) -> str:
@@ -160,11 +160,11 @@ class ChatDesk:
                 "Only the flow's operators can answer this question. Wait for their answer."
             )
         own = (each for each in self._chat.ctx.open_questions() if each.id == question)
-        asked = next(own, None)
-        is_ours = any(each["id"] == question for each in current.questions)
-        if asked is None or not is_ours or not current.is_open:
+        pending = next(own, None)
+        is_in_turn = any(each["id"] == question for each in current.questions)
+        if pending is None or not is_in_turn or not current.is_open:
             raise FlowError("This question is no longer open. It may already have been answered.")
-        self._chat.answering[turn].answered(question, asked.accept(answer))
+        self._chat.answering[turn].answered(question, pending.accept(answer))
         await self._chat.ctx.answer_question(question, answer)
         return self._view(current)
 
@@ -240,9 +240,9 @@ def _check_room(turns: list[ChatTurn]) -> None:
         )
     if turns[-1].is_open:
         raise FlowError(_BUSY)
-    if len(turns) >= MOST_TURNS:
+    if len(turns) >= MAX_TURNS:
         raise FlowError(
-            f"This conversation has reached the limit of {MOST_TURNS} messages. Start a new one."
+            f"This conversation has reached the limit of {MAX_TURNS} messages. Start a new one."
         )
 
 
