@@ -1,4 +1,4 @@
-"""A page as PDF, printed by a Chromium of this machine.
+"""Prints an HTML page to PDF with a locally installed Chromium.
 
 Source of the switches: Chromium, ``headless/README.md`` and ``components/headless``.
 """
@@ -27,7 +27,7 @@ _SWITCHES = (
     "--headless", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run", "--disable-sync",
     "--disable-extensions", "--disable-background-networking", "--disable-component-update",
     "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND", "--no-pdf-header-footer",
-    "--virtual-time-budget=30000",  # the page's own time: it passes at once while the page waits
+    "--virtual-time-budget=30000",  # virtual time, which skips ahead while the page waits
 )  # fmt: skip
 
 _POLICY = (
@@ -41,7 +41,7 @@ _DOCTYPE = re.compile(r"\s*<!doctype[^>]*>", re.IGNORECASE)
 
 
 class PdfError(PlatformError):
-    """There is no browser to print a page, or it did not."""
+    """No browser is installed, or it failed to print the page."""
 
 
 def find_browser() -> str:
@@ -89,7 +89,7 @@ def to_pdf(html: str, *, browser: str = "", timeout_s: float = 120) -> bytes:
 
 
 def _run(command: list[str], timeout_s: float) -> bytes:
-    """Return what the browser says; it and its helpers have ended then."""
+    """Run the browser until it and its child processes exit; return its output."""
     with tempfile.TemporaryFile() as log:
         try:
             run(command, timeout_s=timeout_s, stdout=log, stderr=log, start_new_session=True)

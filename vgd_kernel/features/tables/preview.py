@@ -1,8 +1,8 @@
-"""What the form of a node shows of tables while a person edits it.
+"""The protocol for table previews in a node's form.
 
-A node type that has a method ``preview`` (see `Previews`) gets a preview below its form, and its
-fields may use the widgets that know the table (see `vgd_kernel.model.form.hint`). The steps before
-it are previewed in turn, so nothing has to run first.
+A node type with a ``preview`` method (see `Previews`) gets a preview below its form, and its fields
+may use the table-aware widgets (see `vgd_kernel.model.form.hint`). Upstream steps are previewed
+too, so the flow does not have to run first.
 """
 
 from __future__ import annotations
@@ -17,18 +17,18 @@ if TYPE_CHECKING:
     import pandas as pd
 
 PREVIEW_ROWS = 200_000
-"""Most rows that a preview works on: a step on so many takes a few hundredths of a second."""
+"""Row limit of a preview; a step on this many takes a few hundredths of a second."""
 
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
-    """What comes to a node by one wire.
+    """A message that a node receives on one wire.
 
     Attributes:
-        node: Id of the sender; empty when only the message is known.
-        name: The sender's name, or its label.
-        msg: The message, not to be changed. After a previewed step: the first message that came to
-            that step, with the step's result as ``payload``.
+        node: The sender's id; empty if only the message is known.
+        name: The sender's name or label.
+        msg: The message; read-only. After a previewed step, it is that step's first input message
+            with the step's result as ``payload``.
     """
 
     node: str
@@ -38,11 +38,11 @@ class Arrival:
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """A function or word of an expression, for completion.
+    """An autocomplete entry for a formula's function or keyword.
 
     Attributes:
-        name: What is inserted: ``round``.
-        signature: How it is called: ``round(number, digits)``; empty for a word such as ``and``.
+        name: The inserted text: ``round``.
+        signature: For example, ``round(number, digits)``; empty for a keyword such as ``and``.
         help: One sentence.
     """
 
@@ -53,16 +53,16 @@ class Term:
 
 @dataclass(frozen=True, slots=True)
 class Preview:
-    """What a node would make of what arrives; without table and figure, that itself is shown.
+    """A node's result for its input. Without a table or figure, the input is shown.
 
     Attributes:
         table: The result, shown with a histogram over each column.
         figure: A Plotly figure as JSON data, shown in place of a table.
         ports: The payload of each output; by default the table, or else the figure, on the first.
-        guesses: By field (``separator``, ``types.0.format``), what was guessed for an empty one.
-        offers: By field, what can be chosen in it: the sheets of a workbook.
-        notes: Warnings for the person, a sentence each.
-        is_cut: Only the beginning was read, see `PREVIEW_ROWS`.
+        guesses: Detected values of empty fields, by field (``separator``, ``types.0.format``).
+        offers: Choices by field, such as the sheets of a workbook.
+        notes: Warnings for the user, one sentence each.
+        is_cut: The input was truncated; see `PREVIEW_ROWS`.
     """
 
     table: pd.DataFrame | None = None
@@ -75,15 +75,14 @@ class Preview:
 
 
 class FieldError(ExpressionError):
-    """Something is wrong with one field; the form says it there.
+    """An error that the form shows at one field.
 
     Attributes:
-        field: Its path in the config: ``rules.0.column``.
-        span: First character of the wrong part of its text and the one behind it; None: all of it.
+        field: The field's path in the config: ``rules.0.column``.
+        span: Start and exclusive end of the invalid text; None for the entire field.
     """
 
     def __init__(self, text: str, *, field: str, span: tuple[int, int] | None = None) -> None:
-        """Keep the text and its place."""
         super().__init__(text)
         self.field = field
         self.span = span
@@ -91,19 +90,19 @@ class FieldError(ExpressionError):
 
 @runtime_checkable
 class Previews(Protocol):
-    """A node type whose work can be tried without a run.
+    """A node type that can compute a preview without a run.
 
-    It may also have ``input_tables(arrivals) -> Mapping[str, DataFrame]``, the tables whose columns
-    its fields offer, by the name in their hint ``table``. Without it, the name "" stands for the
-    first table that arrives. ``terms: ClassVar[Sequence[Term]]`` is what its expressions complete.
+    It may also have ``input_tables(arrivals) -> Mapping[str, DataFrame]``: the tables whose columns
+    its fields list, by the name in their ``table`` hint. The default maps "" to the first input
+    table. ``terms: ClassVar[Sequence[Term]]`` lists the autocomplete entries of its formulas.
     """
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
-        """Return the result; called in a thread, with the draft of a form as the config.
+        """Return the result; called in a thread, with the form's draft as the config.
 
-        It may read files, and writes nothing. Without wires, or when nothing is known of what they
-        bring, there are no arrivals.
+        It may read files, but writes nothing. ``arrivals`` is empty if the node has no wires or
+        their messages are unknown.
 
         Raises:
-            FlowError: Shown below the form; a `FieldError` at its field.
+            FlowError: Shown below the form; a `FieldError` is shown at its field.
         """

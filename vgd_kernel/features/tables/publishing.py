@@ -1,4 +1,4 @@
-"""The `Publishing` of this machine."""
+"""Implements `Publishing` with the local disk and browser."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class LocalPublishing:
         """See `Publishing.replacing`; a link is followed, and a file keeps its permissions."""
         path = path.resolve()
         path.parent.mkdir(parents=True, exist_ok=True)
-        draft_name = f".{secrets.token_hex(4)}-{path.name[-100:]}"  # writers go by the suffix
+        draft_name = f".{secrets.token_hex(4)}-{path.name[-100:]}"  # writers use the suffix
         with atomic_writer(path, draft_name=draft_name) as file:
             yield Path(file.name)
 

@@ -1,4 +1,4 @@
-"""What table and report nodes ask their context for."""
+"""Provides the `Publishing` and `Planner` services to a run."""
 
 from __future__ import annotations
 
@@ -26,7 +26,6 @@ def _planner(settings: Settings) -> Planner:
 
 
 def _publishing() -> Publishing:
-    """Return what writes the tables and report pages of the flows in this process."""
     from vgd_kernel.features.tables.publishing import LocalPublishing
     from vgd_kernel.services.run_record import FOLDER_VARIABLE
 

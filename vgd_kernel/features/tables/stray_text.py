@@ -1,4 +1,4 @@
-"""Columns of numbers that a few other cells have kept as text, for nodes that need numbers."""
+"""Detects and converts numeric columns that a few invalid cells have turned into text."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def numeric_text_columns(value: Any) -> list[str]:
 
 
 async def with_numbers(ctx: Context, msg: Message, frame: Any, names: Iterable[str]) -> Any:
-    """Return a copy with some columns as numbers, and warn of the cells that are none."""
+    """Return a copy with some columns as numbers, and warn about nonnumeric cells."""
     table = Table("table", frame)
     code = table.assign({name: await asyncio.to_thread(numbers, table, name, "") for name in names})
     for warning in table.warnings:

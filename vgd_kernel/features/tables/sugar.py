@@ -1,4 +1,4 @@
-"""What the methods of table nodes accept besides their fields: ``col`` expressions."""
+"""Python API of the table nodes: lets their builder methods accept ``col`` expressions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The clean table node: empty cells, stray spaces, wrong values and wrong types."""
+"""The clean table node: fills or drops missing values, and trims, replaces or converts cells."""
 
 from __future__ import annotations
 
@@ -80,18 +80,18 @@ class Cleaning(Item):
                 if chosen or self._applies(table, name):
                     codes[name] = self._column(table, name, field)
             except FieldError:
-                if chosen:  # of all columns, a rule takes those that it suits
+                if chosen:  # without a selection, unsuitable columns are skipped
                     raise
         return table.assign(codes)
 
     def needs_numbers(self) -> bool:
-        """Tell whether the rule takes a word among numbers for an empty cell."""
+        """Return whether the rule treats a word in a numeric column as missing."""
         if self.action == "fill":
             return read_number(self.value) is not None
         return self.action in ("mean", "median", "interpolate", "down", "up", "incomplete")
 
     def _applies(self, table: Table, name: str) -> bool:
-        """Tell whether a rule for all columns is meant for this one."""
+        """Return whether a rule without selected columns applies to this column."""
         kind = table.kind(name)
         if self.action in ("mean", "median", "interpolate"):
             return kind == "number"
@@ -216,7 +216,7 @@ def _plain(table: Table, name: str) -> str:
 
 
 def _with_gaps(table: Table, name: str) -> str:
-    """Return the code of a column in which texts without characters are missing."""
+    """Return the code of a column in which empty strings are missing."""
     code = _plain(table, name)
     if table.frame is not None and table.kind(name) == "text":
         return f'{code}.mask({code}.isin([""]))'
@@ -224,7 +224,7 @@ def _with_gaps(table: Table, name: str) -> str:
 
 
 def _fills_as_floats(table: Table, name: str) -> bool:
-    """Tell whether a column has integer objects, which pandas 2 may fill as floats."""
+    """Return whether a column has integer objects, which pandas 2 may fill as floats."""
     import pandas as pd
 
     if table.frame is None or not pd.__version__.startswith("2."):
@@ -243,7 +243,7 @@ def _with_fractions(table: Table, name: str, code: str) -> str:
 
 
 def _taking(table: Table, name: str, value: Value | None, code: str) -> str:
-    """Return the code of a column in a type that takes a value."""
+    """Return the code of a column in a type that can hold a value."""
     if table.frame is None or value is None:
         return code
     if isinstance(value.constant, float) and table.frame[name].dtype.kind in "iu":
@@ -253,7 +253,7 @@ def _taking(table: Table, name: str, value: Value | None, code: str) -> str:
 
 
 def _cell(table: Table, name: str, text: str, field: str) -> Value:
-    """Return what a person has typed as a value of a column's kind."""
+    """Parse a form value as the column's type."""
     kind, number, frame = table.kind(name), read_number(text), table.frame
     if (
         frame is None

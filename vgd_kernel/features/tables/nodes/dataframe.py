@@ -35,7 +35,7 @@ from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.table_values import own_rows
 
 _TOLD_EACH = 1000
-"""Up to so many messages the status tells of each one, then of one in so many."""
+"""The status is updated for each message up to this count, then at its multiples."""
 
 _TABLE = {"mode": ["table", "collect"]}
 
@@ -119,7 +119,6 @@ class DataFrame(Node):
         return shape_code(tables[0], result, names(self.columns), self.types, self.index.strip())
 
     def start(self, ctx: Context) -> Receive:
-        """Choose between one message and many."""
         load_beside("pandas")
         with field(ctx, "property"):
             path = paths.parse_message_path(self.property or "payload")

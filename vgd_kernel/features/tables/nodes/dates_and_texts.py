@@ -1,4 +1,4 @@
-"""The dates and texts node: parts, periods and formats of dates; case and parts of texts."""
+"""The dates and text node: parses, formats and transforms date and string columns."""
 
 from __future__ import annotations
 
@@ -223,16 +223,16 @@ class DatesAndTexts(TableStep):
 
 
 def read_dates(table: Table, name: str, order: Order, format: str) -> str:
-    """Return the code of a column as dates.
+    """Return the code that parses a column as dates.
 
     Args:
-        table: Has the column.
-        name: Of the column.
-        order: Which of day and month comes first; or what its numbers count; or ``format``.
-        format: For ``strptime``.
+        table: The input table.
+        name: The column.
+        order: The day and month order, the unit of numeric dates, or ``format``.
+        format: A ``strptime`` format.
 
     Raises:
-        FieldError: Most are no dates, or day and month cannot be told apart.
+        FieldError: Most cells are not dates, or the day and month order is ambiguous.
     """
     if table.kind(name) == "date":
         return f"pd.to_datetime({table.column(name)})"

@@ -65,10 +65,10 @@ class Condition(Item):
     values: list[Text] = Field(default=[], title="Values")
 
     def write(self, table: Table, field: str) -> Value | None:
-        """Return which rows pass; None while the rule is not filled in.
+        """Return the row mask, or None if the rule is incomplete.
 
         Raises:
-            FieldError: The column is not there, or the value does not suit it.
+            FieldError: The column is missing, or the value does not fit its type.
         """
         if not self.column:
             return None
@@ -110,7 +110,7 @@ class Condition(Item):
         return operate(scope, sign, [column, self._typed(scope.table, text, is_order=is_order)])
 
     def _typed(self, table: Table, text: str, *, is_order: bool = False) -> Value:
-        """Return what a person has typed; the comparison converts it to the column's type."""
+        """Return a form value as a constant; the comparison converts it to the column's type."""
         kind, number = table.kind(self.column), read_number(text)
         is_number = kind in ("unknown", "other") or (
             is_order and kind == "text" and looks_like_numbers(table, self.column)

@@ -1,4 +1,4 @@
-"""The forecast node: where a stream of numbers is heading."""
+"""The forecast node: predicts future values of a stream of numbers or a table."""
 
 from __future__ import annotations
 
@@ -93,8 +93,6 @@ class Forecast(StreamNode):
         return self
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
-
         def handle(msg: Message, series: Series, time_s: float, value: float) -> None:
             candidates = Candidates(series, self.season_s)
             candidates.add(time_s, value)
@@ -188,7 +186,7 @@ class Forecast(StreamNode):
         return is_above or (self.lower is not None and outlook.high < self.lower)
 
     def _left_s(self, outlook: Outlook) -> float | None:
-        """Return when the line from the level of now to the predicted value meets a limit."""
+        """Return the seconds until the line from now to the prediction reaches a limit."""
         rise = (outlook.value - outlook.level) / self.ahead_s
         for limit, sign in ((self.upper, 1), (self.lower, -1)):
             if limit is not None and sign * (outlook.level - limit) >= 0:

@@ -49,13 +49,13 @@ _ORDINALS = ("first", "second", "third", "fourth", "fifth")
 How = Literal["left", "inner", "right", "outer", "semi", "anti", "append", "asof"]
 
 MOST_ROWS = 20_000_000
-"""A join may multiply rows up to so many; beyond, a wrong key would take all memory."""
+"""Limit on a join that multiplies rows, so that a wrong key cannot exhaust memory."""
 
 
 MOST_WAITING = 100
 
 LONG_WAIT_S = 600
-"""Tables of one round come within minutes; one that is older may be left from a failed round."""
+"""A round's tables arrive within minutes; an older one may be from a failed round."""
 
 
 class JoinKey(Item):
@@ -169,7 +169,7 @@ class JoinTables(TableStep):
             yield from joined(table, second, keys, self)
 
     def is_second(self, sender: Any, msg: Mapping[str, Any]) -> bool:
-        """Tell whether a message from a node is the second table."""
+        """Return whether a message from a sender is the second table."""
         return bool(self.right) and self.right in (sender, msg.get("topic"))
 
     def input_tables(self, arrivals: Sequence[Arrival]) -> dict[str, pd.DataFrame]:
@@ -232,7 +232,7 @@ class JoinTables(TableStep):
         return ctx.parallel(work, at_once=1)
 
     def _check_wires(self, ctx: Context, heard: set[str | None]) -> None:
-        """Raise when each wire has brought a first table, as after a node was put into one."""
+        """Raise if every wire has delivered a first table, as after inserting a node."""
         wires = {id for id, _ in platform(ctx).senders}
         if len(wires) > 1 and wires <= heard:
             ctx.status("red", "ring", "choose the second table")
@@ -243,7 +243,7 @@ class JoinTables(TableStep):
             )
 
 
-# The code of a join, and what a person should hear about its keys.
+# Code generation for joins, and warnings about their keys.
 
 
 def appended(*tables: Table) -> str:
@@ -308,7 +308,7 @@ def key_columns(left: Table, right: Table, pairs: Sequence[tuple[str, str]]) -> 
 
 
 def _is_void(table: Table) -> bool:
-    """Tell whether a table came as an empty list of rows, and so has no columns."""
+    """Return whether a table arrived as an empty list of rows, and so has no columns."""
     return table.frame is not None and table.frame.shape == (0, 0)
 
 
@@ -317,9 +317,9 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
 
     Args:
         left: The first table.
-        right: The second one.
-        keys: Column of the first table to the one of the second that has to be equal.
-        node: Has the options.
+        right: The second table.
+        keys: Maps key columns of the first table to those of the second.
+        node: Provides the options.
 
     Raises:
         FieldError: The keys cannot be compared, or the result would be too large.
@@ -380,7 +380,7 @@ def _check_types(left: Table, name: str, right: Table, other: str) -> None:
     if len(kinds) == 1 or not ours.count() or not theirs.count():
         return
     if kinds == {"date", "text"}:
-        dates(left, name, "keys")  # reports the cells that are no dates
+        dates(left, name, "keys")  # reports invalid dates
         dates(right, other, "keys")
     elif kinds != {"number", "text"} or not all(
         functions()["parse_numbers"](side.drop_duplicates().astype(object)).count()
@@ -518,18 +518,15 @@ def _check_growth(left: Table, theirs: pd.DataFrame, how: How, expects_many: boo
         left.warn(f"The join multiplies rows: {seen}. {advice}")
 
 
-# Which two messages a join takes together.
-
-
 class Pairing:
-    """Holds tables until their partners come; in the order of arrival.
+    """Buffers first and second tables, and pairs them in arrival order.
 
-    Where both come of one message, they have its id. Once that was seen only such are paired, so
-    that a branch that fails one day does not shift all later pairs.
+    Two tables that derive from one message share its id. Once that has happened, only tables with
+    equal ids are paired, so that a branch that fails once does not shift all later pairs.
 
     Attributes:
-        waiting: The first tables and the second ones that have no partner yet.
-        doubt: Why the last pair may not belong together; else empty.
+        waiting: The unpaired first tables and second tables.
+        doubt: Why the last pair may not belong together; otherwise empty.
     """
 
     def __init__(self, *, is_lookup: bool) -> None:
@@ -541,7 +538,7 @@ class Pairing:
         self._goes_by_id = False
 
     def holds(self, msg: Message) -> bool:
-        """Tell whether a message is still waiting."""
+        """Return whether a message is still waiting."""
         return any(each is msg for side in self.waiting for each in side)
 
     def drop(self, msg: Message) -> None:
@@ -556,7 +553,7 @@ class Pairing:
         """Return the pairs that a message completes.
 
         Raises:
-            QueueFullError: Too many wait; the oldest one has made room for this one.
+            QueueFullError: Too many tables are waiting; the oldest was dropped.
         """
         firsts, seconds = self.waiting
         own, others = (seconds, firsts) if is_second else (firsts, seconds)

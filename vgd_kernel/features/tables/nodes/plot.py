@@ -126,7 +126,7 @@ class Plot(Node):
     xColumn: Text = text_field(  # noqa: N815 - `x` and `y` are the node's place on the canvas
         "", title="X", description="A column. Leave empty to use the index."
     )
-    yColumns: Text = text_field(  # noqa: N815 - likewise
+    yColumns: Text = text_field(  # noqa: N815
         "", title="Y", description="Comma-separated columns. Leave empty for all numeric columns."
     )
     color: Text = text_field("", title="Color by", description="Column.")
@@ -160,7 +160,7 @@ class Plot(Node):
         return Preview(figure=figure_of(table, chart)[0], guesses=guesses_of(table, chart))
 
     def to_pandas(self, tables: Sequence[Table], result: str) -> PandasCode:
-        """Return the call of plotly.express."""
+        """Return the plotly.express call."""
         if self.window or self.property not in ("", "payload"):
             raise ExpressionError("it plots a stream or a property other than the payload.")
         return express_code(tables[0], self._chart(tables[0].frame), result)

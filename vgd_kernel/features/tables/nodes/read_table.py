@@ -1,4 +1,4 @@
-"""The read table node: a DataFrame from files as people have them."""
+"""The read table node: reads CSV, Excel and other files into a DataFrame."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ _OPENED = (
 """Dropped files that become this node; JSON and plain text are imported as flows."""
 
 START_DELAY_S = 0.1
-"""As an inject node waits: who has started the flow can listen by then."""
+"""Startup delay, as for an inject node, so that the caller can attach listeners."""
 
 _PROGRESS_S = 0.5
 _SEPARATOR_KEYS = {"\t": "tab", " ": "space"}
@@ -207,7 +207,7 @@ class ReadTable(TableFileNode):
     )
 
     def is_source(self) -> bool:
-        """Tell whether it may read without being asked."""
+        """Return whether it may read without an input message."""
         return self.at_start
 
     def fires_on(self) -> FiresOn:
@@ -231,19 +231,16 @@ class ReadTable(TableFileNode):
         return inputs_named(name_of(self.path, {}))
 
     def start(self, ctx: Context) -> Receive:
-        """Read one file at a time, beside the flow."""
+        """Read one file at a time, in a thread."""
         load_beside("pandas")
         return reader(self, ctx)
 
 
-# What a *read table* node does with its fields: in a run, for its form, and as code.
-
-
 def options_of(node: ReadTable) -> Options:
-    """Return the fields as the reader takes them.
+    """Convert the node's fields to reader options.
 
     Raises:
-        TableError: One cannot be meant.
+        TableError: A field is invalid.
     """
     if node.separator and not separator_of(node.separator):
         text = f'Invalid separator "{node.separator}". Use a single character or "tab".'
@@ -314,7 +311,7 @@ def _read_or_reuse(reuse: Reuse, name: str, msg: Mapping[str, Any], options: Opt
 
 
 def _has_content(node: ReadTable, msg: Mapping[str, Any]) -> bool:
-    """Tell whether the message has the file itself, as after an upload or a *file in* node."""
+    """Return whether the payload is the file's content, as after an upload or *file in*."""
     return not node.path and isinstance(msg.get("payload"), bytes | bytearray)
 
 
@@ -380,7 +377,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             await receive(msg)
         except FlowError as error:
             ctx.report_fault(str(error))
-            ctx.error(error, msg)  # with a message, so that catch nodes hear it
+            ctx.error(error, msg)  # with a message, so that catch nodes get it
 
     def begin() -> None:
         if platform(ctx).senders:

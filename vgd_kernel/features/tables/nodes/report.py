@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 MOST_PARTS = 100
 
 SETTLE_S = 0.2
-"""After the last part that is due, for further ones that one wire brings."""
+"""Delay after the last expected section, in case a wire delivers further ones."""
 
 
 class Report(Node):
@@ -118,11 +118,11 @@ class Report(Node):
 
     @property
     def heading(self) -> str:
-        """What stands at the top of the page."""
+        """The page's title."""
         return self.title or self.name or "Report"
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
-        """Say what the page will have, and what it cannot show."""
+        """Return the page's warnings, and errors for inputs that it cannot show."""
         notes: list[str] = []
         for arrival in arrivals:
             try:
@@ -136,22 +136,19 @@ class Report(Node):
         return Reach(write=[_stem(self) + PAGE_SUFFIX] if self.path.strip() else [])
 
     def start(self, ctx: Context) -> Receive:
-        """Gather parts, and write the page beside the flow."""
+        """Collect sections, and write the page in a thread."""
         load_beside("pandas")
         return Gatherer(self, ctx).take
 
 
-# How a *report* node gathers its parts, and when and where it writes its page.
-
-
 @dataclass(frozen=True, slots=True)
 class Part:
-    """What one message puts on the page.
+    """The report section for one message.
 
     Attributes:
-        sender: Id of the node that has made it, where that is known.
-        tiles: Its boxes.
-        warnings: About its data.
+        sender: The id of the sending node, if known.
+        tiles: Its boxes on the page.
+        warnings: Warnings about its data.
     """
 
     sender: str
@@ -189,14 +186,13 @@ def html_of(node: Report, parts: Sequence[Part], warnings: Sequence[str], time_s
 
 
 class Gatherer:
-    """Holds the parts of one report node.
+    """Collects the sections of one report node, and writes its page.
 
-    A round ends when each node that is wired to it has sent something; then its parts are the
-    page. When the wait is over before that, the page has the older parts, too, and says so.
+    A round is complete when every connected node has sent a section. If the wait times out first,
+    the page reuses sections of the previous round and shows a warning.
     """
 
     def __init__(self, node: Report, ctx: Context) -> None:
-        """Begin with no parts."""
         self._node, self._ctx = node, platform(ctx)
         self._publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
         self._place = located(ctx, "write")
@@ -209,7 +205,7 @@ class Gatherer:
         self._counts: dict[tuple[str, ...], int] = {}
 
     async def take(self, msg: Message) -> None:
-        """Make a part of a message, and have the page written when it is the last one."""
+        """Turn a message into a section, and schedule writing the page."""
         if "reset" in msg:
             self._older, self._fresh = {}, {}
             return
@@ -223,7 +219,7 @@ class Gatherer:
         if silent:
             due = len(set(wires))
             self._ctx.status("blue", "ring", f"{due - len(silent)} of {due} sections")
-        if self._timer is None or not (silent or self._is_whole):  # a stream puts nothing off
+        if self._timer is None or not (silent or self._is_whole):  # a stream never postpones it
             self._stop_timer()
             self._is_whole = not silent
             delay_s = self._node.wait if silent else SETTLE_S
@@ -235,7 +231,7 @@ class Gatherer:
         self._timer = None
 
     def _add(self, part: Part, msg: Message) -> None:
-        """Keep a part; one of the same sender and topic from a later message takes its place."""
+        """Store a section, replacing an earlier message's with the same sender and topic."""
         if self._round != msg.get("_msgid"):
             self._round, self._counts = str(msg.get("_msgid")), {}
         kind = (part.sender, str(msg.get("topic") or ""), part.tiles[0].kind)

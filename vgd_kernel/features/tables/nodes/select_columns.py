@@ -1,4 +1,4 @@
-"""The select columns node: which columns a table has, in which order and under which names."""
+"""The select columns node: selects, drops, reorders and renames columns."""
 
 from __future__ import annotations
 

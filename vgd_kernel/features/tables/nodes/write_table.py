@@ -1,4 +1,4 @@
-"""The write table node: a table as a file, whole or not at all."""
+"""The write table node: writes a table to a file atomically."""
 
 from __future__ import annotations
 
@@ -134,7 +134,7 @@ class WriteTable(TableFileNode):
         )
 
     def writes_workbook(self) -> bool:
-        """Tell whether its file is an Excel workbook."""
+        """Return whether its file is an Excel workbook."""
         return bool(self.path) and self.file_style().of(self.path).format == "excel"
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
@@ -170,7 +170,7 @@ class WriteTable(TableFileNode):
         return with_date(name_of(self.path, msg), ctx)
 
     def start(self, ctx: Context) -> Receive:
-        """Write one table at a time, beside the flow."""
+        """Write one table at a time, in a thread."""
         locate = locator(ctx, "write")
         has_setting = bool(limits_of(ctx.service).file_folder)
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol

@@ -1,1 +1,1 @@
-"""The objects of this feature in a notebook."""
+"""Notebook support for tables: previews on the canvas, and export as a pandas script."""

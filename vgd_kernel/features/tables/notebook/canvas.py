@@ -1,4 +1,4 @@
-"""What the forms of table nodes ask on the canvas in a notebook."""
+"""Registers the table preview requests with a notebook canvas."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A flow of table nodes as a pandas script."""
+"""Adds export as a pandas script to `Flow.to_python`."""
 
 from __future__ import annotations
 

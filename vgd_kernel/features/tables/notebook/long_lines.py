@@ -1,4 +1,4 @@
-"""Breaks long lines of generated Python, much as the usual formatters do."""
+"""Formats an exported script: wraps long lines, and prunes the helpers in its preamble."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _STEP = "    "
 
 
 def wrapped(line: str, indent: str) -> str:
-    """Return a statement with an indent; a long assignment is spread over several lines."""
+    """Indent a statement, wrapping a long assignment much as the usual formatters do."""
     if len(indent + line) > _LINE and "\n" not in line and not line.startswith(" "):
         try:
             (statement,) = parse_python(line).body
@@ -67,7 +67,7 @@ def _broken(line: str, node: ast.expr | ast.keyword, column: int, indent: str) -
             head, parts = "{", [(f"{_text(line, key)}: ", item) for key, item in pairs if key]
         case _:
             return text
-    if not text.startswith(head):  # the owner stands in brackets
+    if not text.startswith(head):  # the owner is parenthesized
         return text
     comma = "" if isinstance(node, ast.Subscript) else ","
     rows = (

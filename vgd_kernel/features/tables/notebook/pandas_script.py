@@ -1,7 +1,7 @@
-"""A flow of table nodes as the pandas script that does the same, without VGD.
+"""Exports a flow of table nodes as an equivalent pandas script that does not need VGD.
 
-Each node writes its own lines (`WritesPandas`). They depend on the types of the columns, so the
-tables are read and the steps carried out on the way; nothing is written.
+Each node generates its own lines (`WritesPandas`). They depend on the column types, so the export
+reads the tables and runs the steps, but writes no files.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ _TAKEN = frozenset({
 
 @dataclass(frozen=True, slots=True)
 class _Output:
-    """What a node sends; without a table it is a mere signal, as that of an inject node."""
+    """A node's output; without a table it is only a trigger, as from an inject node."""
 
     sender: str
     table: Table | None = None
@@ -69,7 +69,7 @@ class _Output:
 
 
 def is_of_tables(document: FlowDocument, registry: Registry) -> bool:
-    """Tell whether a flow has table nodes, and nothing that pandas cannot do."""
+    """Return whether a flow has table nodes, and nothing that pandas cannot do."""
     nodes = compile_flow(document, registry, {}).nodes.values()
     others = (*_UNWRITTEN, VARIABLE_TYPE)
     working = [
@@ -86,19 +86,19 @@ def pandas_script(
     example: Any = None,
     variables: Variables | None = None,
 ) -> str:
-    """Return the script; where steps have no source, a function of their tables.
+    """Return the script. If steps have no source, it defines a function of their tables.
 
-    Variables of the notebook become parameters of that function.
+    Notebook variables become parameters of that function.
 
     Args:
         document: The flow.
         registry: Its node types.
-        name: Of the flow.
-        example: A table such as those that are sent to steps without a source.
-        variables: The variables of the notebook.
+        name: The flow's name.
+        example: A sample input for steps without a source.
+        variables: The notebook's variables.
 
     Raises:
-        FlowError: A table node has no plain code, or does not work on its table.
+        FlowError: A table node has no plain code, or fails on its table.
     """
     plan = compile_flow(document, registry, {})  # the process's variables may be secrets
     if errors := [str(problem) for problem in plan.problems if problem.severity == "error"]:
@@ -152,7 +152,7 @@ def _targets(node: NodePlan) -> Sequence[str]:
 
 
 def _in_order(senders: dict[str, list[str]]) -> list[str]:
-    """Return ids with each behind its senders, and the steps of one branch together."""
+    """Sort ids topologically, keeping the steps of one branch together."""
     TopologicalSorter(senders).prepare()
     ordered: dict[str, None] = {}
     ahead = [id for id in reversed(senders) if not senders[id]]
@@ -164,14 +164,14 @@ def _in_order(senders: dict[str, list[str]]) -> list[str]:
 
 
 class _Script:
-    """The lines so far, and their variables."""
+    """Accumulates the script's lines, imports and variables."""
 
     def __init__(self, example: Any, variables: Variables) -> None:
         self._variables = variables
         self._example = None if example is None else to_frame(example)
         self._lines: list[str] = []
         self._imports: set[str] = set()
-        self._readers: Counter[str] = Counter()  # of each variable, those that are yet to come
+        self._readers: Counter[str] = Counter()  # remaining uses of each variable
         self._parameters: list[str] = []
         self._shown: dict[str, str] = {}
         self._results: dict[str, None] = {}
@@ -180,7 +180,7 @@ class _Script:
         self._has_report = self._lacks_example = False
 
     def leave_out(self, node: NodePlan) -> None:
-        """Note a node that has no code, or stands behind one."""
+        """Record a node that has no code, or is downstream of such a node."""
         if node.type not in _PLAIN:
             self._left_out.append(" ".join((node.name or node.type).split()))
 
@@ -297,7 +297,6 @@ class _Script:
         return name
 
     def text(self, name: str) -> str:
-        """Return the whole script."""
         if self._parameters:
             ending = [f"return {', '.join(self._results)}"] if self._results else []
             body = [wrapped(line, "    ") for line in (*self._lines, *ending)] or ["    pass"]
@@ -320,7 +319,7 @@ class _Script:
 
 
 def _noun(node: NodePlan, tables: Sequence[Table]) -> str:
-    """Return what the result of a node without a name is called."""
+    """Return a variable name for the result of an unnamed node."""
     if not tables:
         return PurePath(str(node.entry.get("path") or "")).stem
     nouns = {

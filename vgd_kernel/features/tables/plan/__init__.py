@@ -4,9 +4,9 @@
 extends the query; the last one runs it, and reports statuses, warnings and errors for the others.
 pandas is the reference: whatever might give another result is left to it.
 
-- `planner`: the service that nodes call. `chain`: what a node does with a deferred table.
+- `planner`: the service that nodes call. `chain`: a node's handling of a deferred table.
 - `table`: the deferred tables, and the fallback to pandas. `lowering`: steps as polars operations.
-- `sources`, `parquet`, `delimited`: scans that equal the reader's result. `files`: their stamps.
-- `line_shapes`: shortens the check of CSV rows. `sinks`: writes a result in batches.
-- `process`, `child`: the process in which queries run. `work`: progress, cancellation and memory.
+- `sources`, `parquet`, `delimited`: scans that equal the reader's result. `files`: file changes.
+- `sinks`: writes a result in batches. `cluster`: runs queries on Dask.
+- `process`, `child`: the query subprocess. `work`: progress, cancellation, memory, scratch folders.
 """

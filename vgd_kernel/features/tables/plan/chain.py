@@ -1,4 +1,4 @@
-"""What nodes do with deferred tables: extend the query, run it, and report for earlier nodes."""
+"""Handles deferred tables in nodes: extends the query, runs it, and reports for each node."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ _PROGRESS_S = 0.5
 _NOT_RUN = "not run: an earlier node failed"
 
 _turn = threading.Lock()
-"""Queries take turns: each one uses all cores, and counts on the memory that is available."""
+"""Serializes queries: each one uses all cores and assumes that all free memory is its own."""
 
 _sources: WeakSet[SourceTable] = WeakSet()
 _sources_lock = threading.Lock()
@@ -120,7 +120,6 @@ class Link:
     """One node's work on a message with a deferred table."""
 
     def __init__(self, ctx: Context, config: Node, settings: TableSettings) -> None:
-        """Take the node."""
         self._ctx, self._config, self._settings = platform(ctx), config, settings
         self._inputs: Sequence[Any] = ()
 

@@ -1,7 +1,7 @@
-"""CSV files as a scan, once it is proved that the reader would give the same table.
+"""Scans CSV files lazily, after proving that the reader would give the same table.
 
-The reader guesses types from whole columns, so one ``007`` in the last row changes all others. Here
-it reads only both ends of a file. Its findings become a regular expression for a row, which admits
+The reader infers types from whole columns, so one ``007`` in the last row changes all others. Here
+it reads only both ends of a file. Its result becomes a regular expression for a row, which admits
 only cells that cannot change its guesses, and every row of the file must match. That takes one pass
 in constant memory, and also gives the number of rows and the columns that have empty cells.
 """

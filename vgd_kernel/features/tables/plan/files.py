@@ -1,4 +1,4 @@
-"""The files of a scan, and the proof that they have not changed since it was planned."""
+"""The files of a lazy scan, and detection of changes to them since it was planned."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _TICK_S, _COARSE_TICK_S = 0.02, 2.0
 
 
 class NotScannedError(Exception):
-    """A scan might differ from what the reader gives; the text is a sentence that says why."""
+    """A scan might differ from the reader's result; the message says why."""
 
 
 class ChangedError(TableError):
@@ -46,7 +46,7 @@ class File:
         return self.stamp[2]
 
     def has_grown(self) -> bool:
-        """Tell whether it is larger now."""
+        """Return whether the file is larger now."""
         try:
             return self.path.stat().st_size > self.size_bytes
         except OSError:
@@ -69,7 +69,7 @@ class File:
 
 
 def options_key(options: Options) -> str:
-    """Return a text that is equal for options that give the same table."""
+    """Return a key that is equal for options that give the same table."""
     return repr(replace(options, progress=print, guard=Options().guard))
 
 

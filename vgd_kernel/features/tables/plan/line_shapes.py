@@ -47,13 +47,12 @@ class RegularShapes:
     """
 
     def __init__(self, separator: bytes) -> None:
-        """Take what separates cells."""
         self._separator = separator
         self._lines = set[bytes]()
         self._cells = set[tuple[int, int, bytes]]()
 
     def admit(self, shapes: bytes, matches: Callable[[bytes], bool]) -> bool:
-        """Tell whether all lines match; ``matches`` must accept all that it accepted before."""
+        """Return whether all lines match; ``matches`` must accept all that it did before."""
         if not (new := set(shapes.split(b"\n")[:-1]) - self._lines):
             return True
         lines, cells = b"\n".join(new) + b"\n", set[tuple[int, int, bytes]]()

@@ -25,15 +25,17 @@ _MAX_DISK_SHARE = 0.25
 
 
 class Originals:
-    """A file's original content is in a copy, or at its own start if rows were appended."""
+    """Reads files as they were when they were scanned, even if they have changed since.
+
+    The original content is in a copy, or at the start of the file if rows were appended.
+    """
 
     def __init__(self, files: Sequence[File], checksums: Mapping[File, int]) -> None:
-        """Take the files, and `Scan.checksums`."""
         self._files, self._checksums = files, checksums
         self._copies: dict[File, Path] = {}
 
     def have_changed(self) -> bool:
-        """Tell whether the table has to come from `read`.
+        """Return whether the table has to come from `read`.
 
         Raises:
             ChangedError: The content of a file is lost.

@@ -1,7 +1,7 @@
-"""Parquet files as a scan.
+"""Scans Parquet files lazily, with the dtypes that the reader would give.
 
-A column's dtype in pandas depends on whether it has empty cells anywhere. The footers tell that, so
-the reader gets excerpts that have empty cells in the same columns, and decides the dtypes itself.
+A column's pandas dtype depends on whether it has any nulls. The footers record that, so the reader
+gets excerpts that have nulls in the same columns, and decides the dtypes itself.
 """
 
 from __future__ import annotations

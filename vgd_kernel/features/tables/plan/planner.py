@@ -29,7 +29,7 @@ _WIDE_COLUMNS = 20
 """A row of a wider table counts as several."""
 
 _PATIENCE_S = 0.5
-"""A partner that comes within this time after the last scan costs no extra pass."""
+"""A second table that arrives within this time of the last scan costs no extra pass."""
 
 _MIN_POLARS = (2, 2)
 
@@ -41,7 +41,6 @@ class LazyPlanner:
     """See `vgd_kernel.features.tables.nodes._planning.Planner`."""
 
     def __init__(self, settings: TableSettings) -> None:
-        """Take the settings."""
         self._settings = settings
         self._has_scanned = False
         self._scanning: list[str] = []

@@ -1,7 +1,7 @@
-"""Runs polars queries in a process of their own.
+"""Runs polars queries in a subprocess.
 
-polars aborts its process when an allocation fails, and crashes when a file that it has mapped is
-truncated. Neither may end a kernel. A process can also be stopped at once, and returns its memory.
+polars aborts its process when an allocation fails, and crashes when a mapped file is truncated.
+Neither may kill a kernel. A subprocess can also be stopped immediately, and frees its memory.
 Results come back in temporary Arrow files, so their size is known before they are loaded.
 """
 
@@ -34,7 +34,7 @@ from vgd_kernel.system.process import (
 )
 
 IDLE_S = 60.0
-"""A process waits so long for the next query."""
+"""An idle process exits after this time."""
 
 _POLL_S = 0.05
 _BATCH_ROWS = 32_768
@@ -137,14 +137,14 @@ def _take_idle() -> _QueryProcess | None:
 
 @atexit.register
 def close_idle() -> None:
-    """End the processes that wait for a query."""
+    """Stop the idle query processes."""
     while process := _take_idle():
         process.close()
 
 
 @contextlib.contextmanager
 def _process(room_bytes: float) -> Iterator[_QueryProcess]:
-    """Give a process; it is kept for the next query unless it failed or holds much memory."""
+    """Yield a process, which is reused unless it failed or holds much memory."""
     process = _take_idle()
     if process and not (process.is_alive and 0.8 < room_bytes / (process.room_bytes + 1) < 1.25):
         process.close()

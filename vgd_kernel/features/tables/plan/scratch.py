@@ -16,7 +16,7 @@ from vgd_kernel.system.files import lock_file
 
 @contextlib.contextmanager
 def scratch_folder() -> Iterator[Path]:
-    """Give an empty folder, which is locked while it is in use."""
+    """Yield a locked temporary folder. Those of killed processes, often huge, are removed."""
     prefix = f"vgd-query-{platform.node()}+"  # locks may not reach other machines
     with contextlib.ExitStack() as stack:
         temporary = tempfile.TemporaryDirectory(prefix=prefix, ignore_cleanup_errors=True)

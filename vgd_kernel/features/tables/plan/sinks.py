@@ -22,7 +22,7 @@ BATCH_CELLS = 1_000_000
 
 
 def can_stream(name: str, style: Style, sample: pd.DataFrame) -> bool:
-    """Tell whether batches give the same file as the whole table with these columns."""
+    """Return whether writing in batches gives the same file for these columns."""
     if not name or "://" in name or style.appends or Path(name).suffix.lower() not in SUFFIXES:
         return False
     style, target = style.of(name), Path(name).expanduser()
@@ -35,10 +35,10 @@ def can_stream(name: str, style: Style, sample: pd.DataFrame) -> bool:
 
 
 def stream(result: Spooled, name: str, style: Style, publishing: Publishing, work: Work) -> int:
-    """Write a file, whole or not at all, and return the number of rows.
+    """Write a file atomically, and return the number of rows.
 
     Raises:
-        TableError: It cannot be written; the file is as it was.
+        TableError: It cannot be written; the file is unchanged.
     """
     style, total = style.of(name), result.rows()
 

@@ -1,7 +1,7 @@
-"""The deferred tables that travel between table nodes: a source, and the steps behind it.
+"""Deferred tables that are passed between table nodes: a source and the steps after it.
 
-Each knows two ways to its rows: its query, and the pandas reference, which takes over from the step
-at which a check of the query fires.
+Each can compute its rows in two ways: with its query, or with pandas (the reference), which takes
+over from the step at which one of the query's checks fails.
 """
 
 from __future__ import annotations
@@ -54,7 +54,6 @@ class TableFailedError(FlowError):
     """An error that belongs to the node that planned ``table``."""
 
     def __init__(self, table: LazyTable, error: FlowError) -> None:
-        """Keep both."""
         super().__init__(str(error))
         self.table, self.error = table, error
 
@@ -125,7 +124,6 @@ class LazyTable(Deferred):
     """
 
     def __init__(self, query: Query, settings: TableSettings, inputs: Sequence[Any] = ()) -> None:
-        """Take the query."""
         self.query, self.settings, self.inputs = query, settings, inputs
         self.origin: Any = None
         self.refusal = ""
@@ -155,7 +153,7 @@ class LazyTable(Deferred):
         return [*self._ancestors, self]
 
     def steps(self) -> list[StepTable]:
-        """Return the tables of the plan that are no sources."""
+        """Return the plan's tables that are not sources."""
         return [each for each in self.walk() if isinstance(each, StepTable)]
 
     def sources(self) -> list[SourceTable]:
@@ -163,7 +161,7 @@ class LazyTable(Deferred):
         return [each for each in self.walk() if isinstance(each, SourceTable)]
 
     def _files_have_changed(self) -> bool:
-        """Tell whether pandas has to read the originals; raise `TableFailedError` if it cannot."""
+        """Return whether the originals are needed; raise `TableFailedError` if they are lost."""
         for source in self.sources():
             try:
                 if source.originals.have_changed():
@@ -175,7 +173,7 @@ class LazyTable(Deferred):
 
     @contextlib.contextmanager
     def spooled(self, work: Work, view: View | None = None) -> Iterator[Spooled | None]:
-        """Run the query, or a view of it; give None if pandas has to compute the table."""
+        """Run the query, or a view of it; yield None if pandas has to compute the table."""
         if any(each.refusal for each in self.walk()) or self._files_have_changed():
             yield None
             return
@@ -321,7 +319,6 @@ class SourceTable(LazyTable):
         files: Sequence[File],
         scan: Scan,
     ) -> None:
-        """Take what the reader would be called with, and the scan of its files."""
         super().__init__(query, settings)
         self._name, self._options, self.files, self.scan = name, options, files, scan
         self.originals = Originals(files, scan.checksums)
@@ -346,7 +343,7 @@ class SourceTable(LazyTable):
         return self._options.guard.is_active
 
     def has_file(self, path: Path) -> bool:
-        """Tell whether it reads a file."""
+        """Return whether it reads a file."""
         return path.expanduser().resolve() in {file.path for file in self.files}
 
     def load(self, work: Work) -> None:
@@ -390,7 +387,7 @@ class SourceTable(LazyTable):
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What a step has done; rows are not counted in the middle of a query."""
+    """A step's warnings and row count; rows are not counted in the middle of a query."""
 
     warnings: tuple[str, ...]
     rows: int | None = None

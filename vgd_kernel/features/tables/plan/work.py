@@ -1,4 +1,4 @@
-"""The limits of one computation: cancellation, progress and memory."""
+"""Resources of one query: cancellation, progress, memory limits and scratch folders."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class OutOfMemoryError(FlowError):
 
 
 class CancelledError(FlowError):
-    """Nobody waits for the result any more."""
+    """The query's result is no longer needed."""
 
 
 @dataclass(slots=True)

@@ -25,7 +25,7 @@ Partition: TypeAlias = Task
 
 _POLL_S = 0.1
 _DOWNLOADS = 4
-"""So many results are in memory at once."""
+"""Most results that are in memory at once."""
 
 
 def remote(function: Callable[..., Any]) -> Callable[..., Partition]:
@@ -37,7 +37,6 @@ class Graph:
     """Tasks that depend only on files, so that Dask can repeat those of a lost worker."""
 
     def __init__(self, client: Any, work: Work) -> None:
-        """Take a `distributed.Client`."""
         self._client, self._work = client, work
         self._tasks: dict[Any, Task] = {}
         self._token = uuid.uuid4().hex

@@ -53,7 +53,6 @@ class Partitioner:
     """Adds the tasks of a query's operations to a graph."""
 
     def __init__(self, query: Query, sources: Sources, graph: Graph) -> None:
-        """Take the whole query, which decides the columns."""
         self._needed, self._sources, self._graph = needed_columns(query), sources, graph
         self._stages: dict[Query, _Stage] = {}
 

@@ -1,4 +1,4 @@
-"""What Dask workers run. The scheduler imports this module too, so it loads polars only on use.
+"""Task functions for Dask workers. The scheduler imports them too, so polars loads lazily.
 
 Partitions travel as Arrow bytes, which Dask can measure and spill to disk.
 """

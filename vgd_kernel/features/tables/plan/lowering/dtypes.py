@@ -1,4 +1,4 @@
-"""How pandas dtypes correspond to polars types, and made-up rows in those dtypes."""
+"""Maps pandas dtypes to polars types, converts results, and builds synthetic probe rows."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def column_type(column: pd.Series[Any]) -> pl.DataType | None:
 
 
 def is_text(column: pd.Series[Any]) -> bool:
-    """Tell whether a column is of strings, or of unordered categories that are strings."""
+    """Return whether a column holds strings, or unordered categories that are strings."""
     dtype = column.dtype
     if isinstance(dtype, pd.CategoricalDtype):
         return not dtype.ordered and kind_of(column) == "text"
@@ -52,7 +52,7 @@ def is_text(column: pd.Series[Any]) -> bool:
 
 
 def is_arrow_text(dtype: Any) -> bool:
-    """Tell whether pandas keeps the strings of a dtype in an Arrow array."""
+    """Return whether pandas stores a dtype's strings in an Arrow array."""
     return isinstance(dtype, pd.StringDtype) and dtype.storage == "pyarrow"
 
 

@@ -57,7 +57,6 @@ class Translator:
     """
 
     def __init__(self, probe: pd.DataFrame) -> None:
-        """Take the stand-in for the table."""
         self._probe = probe
         self.reads: set[str] = set()
         self.checks: list[Check] = []
@@ -65,7 +64,7 @@ class Translator:
         self._terms: dict[str, Term] = {}
 
     def value(self, node: ast.expr) -> Any:
-        """Return what pandas makes of code on the probe."""
+        """Evaluate code on the probe with pandas."""
         return evaluate(ast.unparse(node), {TABLE: self._probe})
 
     def query(self, operation: Transform, source: Query) -> Query:
@@ -254,7 +253,7 @@ class Translator:
         return ast.unparse(node), [], []
 
     def _is_operand(self, node: ast.expr) -> bool:
-        """Tell whether code gives a column or a value, rather than a step on the way to one."""
+        """Return whether code gives a column or a scalar, rather than an accessor."""
         if isinstance(node, ast.Subscript) and isinstance(node.value, ast.Name):
             return True
         value = self.value(node)

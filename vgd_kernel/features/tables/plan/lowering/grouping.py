@@ -1,4 +1,4 @@
-"""Lowers "group rows"."""
+"""Lowers the "group rows" step to a polars query."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The reference's warnings about the keys of a join, from counts instead of whole tables."""
+"""Reproduces pandas joins' key warnings in a query, from counts instead of whole tables."""
 
 from __future__ import annotations
 
@@ -33,7 +33,6 @@ class JoinChecks:
     def __init__(
         self, step: JoinTables, names: list[str], *, has_text: bool, is_second_large: bool
     ) -> None:
-        """Take the join."""
         self._how, self._many, self._has_text = step.how, step.many, has_text
         self.names, self._is_second_large = names, is_second_large
         self.keys = [f"{HIDDEN}key {at}" for at in range(len(names))]

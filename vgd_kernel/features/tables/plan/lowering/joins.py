@@ -177,7 +177,7 @@ def _is_far_smaller(table: Query, other: Query) -> bool:
 
 
 def _sorts_afterwards(left: Query, right: Query) -> bool:
-    """Tell whether the second table is a large source, next to which the first may be held too."""
+    """Return whether the second table is so large a source that the first may be held too."""
     ours, theirs = (sum(each.rows for each in table.walk()) for table in (left, right))
     is_source = all(each.step is None for each in right.walk())
     return is_source and theirs >= max(SORTED_JOIN_ROWS, ours / 2)

@@ -36,7 +36,7 @@ def lowercase(text: pl.Expr, dtype: object) -> pl.Expr:
 
 
 def _is_arrow(dtype: object) -> bool:
-    """Tell whether Arrow runs the string methods of a dtype; in pandas 2, Python usually does."""
+    """Return whether Arrow runs a dtype's string methods; in pandas 2, Python usually does."""
     return getattr(dtype, "storage", "python") != "python"
 
 

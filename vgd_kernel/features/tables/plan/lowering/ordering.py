@@ -30,7 +30,7 @@ SPELLED = {"ß": "ss", "æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", 
 
 
 def may_be_number(text: pl.Expr) -> pl.Expr:
-    """Tell whether a text could be a number; the reference has the last word."""
+    """Return a mask of the strings that could be numbers; pandas makes the final decision."""
     return text.str.contains(rf"^(?:[-+(−–\s\x1c-\x1f]|{UNIT})*\.?[0-9]")
 
 

@@ -20,7 +20,7 @@ LABEL = f"{HIDDEN}label"
 
 Transform = Callable[..., pl.LazyFrame]
 Retype = Callable[[Any], Any]
-"""Makes a wider pandas dtype of a dtype."""
+"""Widens a pandas dtype."""
 
 
 class NotLowered(Exception):  # noqa: N818 - it is no failure
@@ -35,14 +35,14 @@ class NotLowered(Exception):  # noqa: N818 - it is no failure
 
 @dataclass(slots=True)
 class Evidence:
-    """What a check has measured, and what it concludes.
+    """A check's measurements and conclusions.
 
     Attributes:
         rows: The results of `Check.measure` for all partitions.
         fetch: Loads some rows in another pass. Its argument is called like `Check.measure`.
         gaps: The check adds the input columns whose empty cells affect the result's dtypes.
         retyped: The check adds the result's columns that get a wider dtype.
-        warnings: What the check has returned.
+        warnings: The check's return value.
     """
 
     rows: pl.DataFrame

@@ -1,4 +1,4 @@
-"""Asks the reference executor what a step does: its code, its errors and its dtypes."""
+"""Runs a step with pandas (the reference) on probe rows, to get its code, errors and dtypes."""
 
 from __future__ import annotations
 

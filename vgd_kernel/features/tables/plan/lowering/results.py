@@ -35,7 +35,7 @@ Warnings = list[tuple[TableStep, list[str]]]
 
 @dataclass(frozen=True, slots=True)
 class Collected:
-    """What the reference gives for the same steps."""
+    """A query's table and warnings, equal to those that pandas gives."""
 
     frame: pd.DataFrame
     warnings: Warnings
@@ -43,7 +43,7 @@ class Collected:
 
 @dataclass(slots=True)
 class Verdict:
-    """What the checks of a query have found.
+    """The combined outcome of a query's checks.
 
     Attributes:
         warnings: Those of the reference.

@@ -1,4 +1,4 @@
-"""Part of a pandas expression as a polars expression, and the operators between such parts."""
+"""`Term`, a pandas subexpression translated to polars, and the operators on terms."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lowers "window"."""
+"""Lowers the "window" step to a polars query."""
 
 from __future__ import annotations
 
