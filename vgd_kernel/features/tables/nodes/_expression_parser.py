@@ -9,8 +9,8 @@
     atom       = 1.5 | "text" | 'text' | true | false | null | column | `any column`
                | function "(" list ")" | "(" expression ")"
 
-A quote inside a text or a name is written twice. A backslash means nothing, so that patterns read
-as they are. Words and functions may be written in any case.
+A quote inside a string or a name is doubled. Backslashes are literal, so regular expressions need
+no escaping. Keywords and functions are case-insensitive.
 """
 
 from __future__ import annotations
@@ -85,10 +85,10 @@ class _Token(NamedTuple):
     span: Span
 
 
-def wrong(seen: str, rest: str, field: str, span: Span | None) -> FieldError:
-    """Return the error for a part of an expression; ``rest`` says what to do."""
+def wrong(problem: str, advice: str, field: str, span: Span | None) -> FieldError:
+    """Return the error for a part of an expression; ``advice`` says what to do."""
     place = f" at character {span[0] + 1}" if span else ""
-    return FieldError(f"{seen}{place}. {rest}", field=field, span=span)
+    return FieldError(f"{problem}{place}. {advice}", field=field, span=span)
 
 
 @lru_cache(maxsize=256)
@@ -99,8 +99,8 @@ def parse(text: str, field: str = "expression") -> Syntax:
         FieldError: It is invalid or too large. The error has the position.
     """
     if len(text) > MAX_CHARACTERS:
-        rest = f"The limit is {MAX_CHARACTERS:,} characters. Split it across several nodes."
-        raise wrong("The expression is too long", rest, field, (MAX_CHARACTERS, len(text)))
+        advice = f"The limit is {MAX_CHARACTERS:,} characters. Split it across several nodes."
+        raise wrong("The expression is too long", advice, field, (MAX_CHARACTERS, len(text)))
     return _Parser(text, field).parse()
 
 
@@ -120,15 +120,15 @@ def _tokens(text: str, field: str) -> Iterator[_Token]:
     for count, match in enumerate(_TOKEN.finditer(text)):
         kind, word = str(match.lastgroup), match[0]
         if count == MAX_TOKENS:
-            rest = (
+            advice = (
                 f"The limit is {MAX_TOKENS} names, values and operators. Split it across several "
                 "nodes."
             )
-            raise wrong("The expression is too long", rest, field, (match.start(), len(text)))
+            raise wrong("The expression is too long", advice, field, (match.start(), len(text)))
         if kind == "stray":
-            seen = f"{word} is never closed" if word in "\"'`" else f"Unexpected {word!r}"
-            rest = f"Expected a value or an operator. {_STRAYS.get(word, _BACKTICKS)}"
-            raise wrong(seen, rest, field, match.span())
+            problem = f"{word} is never closed" if word in "\"'`" else f"Unexpected {word!r}"
+            advice = f"Expected a value or an operator. {_STRAYS.get(word, _BACKTICKS)}"
+            raise wrong(problem, advice, field, match.span())
         if kind == "name" and word.lower() in WORDS:
             kind, word = "sign", word.lower()
         yield _Token(kind, _SPELLINGS.get(word, word), match.span())
@@ -168,14 +168,14 @@ class _Parser:
         is_next = self._next.kind == "sign" and self._next.text in signs
         return self._tokens.pop() if is_next else None
 
-    def _unexpected(self, rest: str) -> FieldError:
+    def _unexpected(self, advice: str) -> FieldError:
         token = self._next
-        seen = (
+        problem = (
             "Unexpected end of expression"
             if token.kind == "end"
             else f"Unexpected {token.text[:40]}"
         )
-        return wrong(seen, rest, self._field, token.span)
+        return wrong(problem, advice, self._field, token.span)
 
     def _nested(self, rule: Callable[[], Syntax]) -> Syntax:
         self._level += 1

@@ -104,9 +104,9 @@ class Scope:
         self.field = field
         self.may_be_na = self.may_gain_na = False
 
-    def wrong(self, seen: str, rest: str, span: Span | None) -> FieldError:
+    def wrong(self, problem: str, advice: str, span: Span | None) -> FieldError:
         """Return the error for a part of the expression."""
-        return wrong(seen, rest, self.field, span)
+        return wrong(problem, advice, self.field, span)
 
     def placed(self, error: FieldError, span: Span | None) -> FieldError:
         """Return an error about a column with its place in the expression."""

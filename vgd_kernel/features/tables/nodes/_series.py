@@ -36,6 +36,7 @@ LARGEST = 1e150
 """Differences and slopes of numbers below it stay finite."""
 
 _MAD_TO_SIGMA, _MEAN_TO_SIGMA = 1.4826, 1.2533
+"""Convert the median and mean absolute deviation of normal noise to its standard deviation."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,22 +22,22 @@ _COMMA_NUMBER = re.compile(r"[;\n]-?\d+,\d+(?![^;\r\n])")
 _SAMPLE_ROWS = 1000
 
 
-def append(frame: pd.DataFrame, old: Path, path: Path, known: Options) -> list[str]:
+def append(frame: pd.DataFrame, old: Path, path: Path, options: Options) -> list[str]:
     """Write the old file with further rows to `path`; return warnings.
 
     Raises:
         ValueError: The rows do not fit the file.
     """
-    if known.format in ("parquet", "feather"):
-        both = _below(read_table(str(old), known).frame, frame)
-        getattr(both, f"to_{known.format}")(path)
+    if options.format in ("parquet", "feather"):
+        both = _below(read_table(str(old), options).frame, frame)
+        getattr(both, f"to_{options.format}")(path)
         return []
     with get_handle(old, "rb", compression="infer", is_text=False) as file:
         data = file.handle.read()
-    if known.format == "csv":
-        return _append_csv(frame, data, path, known)
+    if options.format == "csv":
+        return _append_csv(frame, data, path, options)
     text = data.decode("utf-8-sig").rstrip()
-    if known.format == "jsonl" and not text.startswith("["):
+    if options.format == "jsonl" and not text.startswith("["):
         text += "\n" * bool(text) + json_text(frame, lines=True)
     elif isinstance(rows := json.loads(text), list):
         text = text[:-1] + "," * bool(rows and len(frame)) + json_text(frame)[1:]
@@ -90,16 +90,16 @@ def _below(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
     return stacked(frames)
 
 
-def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, known: Options) -> list[str]:
+def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, options: Options) -> list[str]:
     """Add rows with the separator, decimal mark, encoding and line ends of the file."""
-    known = replace(known, most_rows=_SAMPLE_ROWS)
-    reading = read_table(data, known)
+    options = replace(options, most_rows=_SAMPLE_ROWS)
+    reading = read_table(data, options)
     if {*reading.rules} != {*frame.columns}:
-        reading = read_table(data, replace(known, header_row=1, header_rows=1))
+        reading = read_table(data, replace(options, header_row=1, header_rows=1))
     frame, guesses = in_order_of(frame, list(reading.rules)), reading.guesses
     is_in_doubt = any(rule.doubt == "decimal" for rule in reading.rules.values())
     text = data.decode(guesses["encoding"])
-    if not (decimal := known.decimal or guesses.get("decimal")):  # the first rows do not tell
+    if not (decimal := options.decimal or guesses.get("decimal")):  # the first rows do not tell
         has_commas = guesses["separator"] == ";" and (is_in_doubt or _COMMA_NUMBER.search(text))
         decimal = "," if has_commas else "."
     end = "\r\n" if text.partition("\n")[0].endswith("\r") else "\n"
