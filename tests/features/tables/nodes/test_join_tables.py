@@ -4,7 +4,7 @@ import pandas as pd
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.features.tables.nodes.join_tables import MOST_WAITING, JoinTables, Pairing
+from vgd_kernel.features.tables.nodes.join_tables import MAX_WAITING, JoinTables, Pairing
 from vgd_kernel.features.tables.preview import Arrival, FieldError
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.table_values import own_cell
@@ -122,11 +122,11 @@ def test_a_branch_that_failed_once_does_not_shift_later_pairs():
 
 def test_tables_do_not_pile_up_without_a_partner():
     pairing = Pairing(is_lookup=False)
-    for _ in range(MOST_WAITING):
+    for _ in range(MAX_WAITING):
         pairing.add({}, is_second=False)
     with pytest.raises(QueueFullError, match="are waiting to be joined"):
         pairing.add({}, is_second=False)
-    assert len(pairing.waiting[0]) == MOST_WAITING
+    assert len(pairing.waiting[0]) == MAX_WAITING
 
 
 @pytest.mark.parametrize("how", ["left", "right", "outer"])

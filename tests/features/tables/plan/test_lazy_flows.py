@@ -19,7 +19,7 @@ from vgd_kernel import Flow
 from vgd_kernel.engine.kept import KeptValues
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.tables.nodes._planning import Planner
-from vgd_kernel.features.tables.plan import planner, process, scratch, sinks, sources, table
+from vgd_kernel.features.tables.plan import planner, process, sinks, sources, table, work
 from vgd_kernel.features.tables.plan.work import cgroup_limit_bytes
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.notebook.desk import Desk
@@ -241,7 +241,7 @@ def test_a_csv_file_may_grow_but_not_change(monkeypatch, module, name, is_edited
 
 @pytest.mark.parametrize("type", ["join tables", "append tables"])
 def test_a_waiting_table_is_checked_and_outlives_its_file(monkeypatch, type):
-    monkeypatch.setattr(planner, "_PATIENCE_S", 0)
+    monkeypatch.setattr(planner, "_GRACE_S", 0)
     flow = Flow("waiting")
     read = flow.read_table("sales.parquet", id="read", at_start=False, file_column="file")
     both = flow.add(type, **({"right": "late", "how": "append"} if type == "join tables" else {}))
@@ -270,7 +270,7 @@ def test_files_that_were_added_after_the_scan_are_left_out():
 
 def test_a_query_removes_only_abandoned_temporary_files(monkeypatch, tmp_path):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    with scratch.scratch_folder() as used:
+    with work.scratch_folder() as used:
         (abandoned := Path(f"{used}2")).mkdir()
         for folder in (used, abandoned):
             (folder / "0.arrow").touch()

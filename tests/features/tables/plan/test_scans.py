@@ -13,8 +13,8 @@ from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.sources import local_files
 from vgd_kernel.features.tables.plan import delimited, lowering
+from vgd_kernel.features.tables.plan.delimited import RegularShapes, distinct_shapes
 from vgd_kernel.features.tables.plan.files import NotScannedError
-from vgd_kernel.features.tables.plan.line_shapes import RegularShapes, distinct_shapes
 from vgd_kernel.features.tables.plan.sources import plan_source
 from vgd_kernel.features.tables.plan.work import Work
 from vgd_kernel.features.tables.settings import TableSettings

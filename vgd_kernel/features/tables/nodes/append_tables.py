@@ -9,7 +9,7 @@ from vgd_kernel.features.tables.nodes._planning import hold
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings, step_spec
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes._warnings import warn_of_leftovers
-from vgd_kernel.features.tables.nodes.join_tables import LONG_WAIT_S, MOST_WAITING, appended
+from vgd_kernel.features.tables.nodes.join_tables import LONG_WAIT_S, MAX_WAITING, appended
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import QueueFullError
@@ -115,10 +115,10 @@ class Rounds:
         self._waiting = [each for at, each in enumerate(self._waiting) if at not in places]
         is_old = any(time_s - since_s > LONG_WAIT_S for _, since_s, _ in taken)
         self.is_doubtful = not self._matches_by_id and (is_old or bool(self._waiting))
-        if len(self._waiting) > MOST_WAITING + len(wires):
+        if len(self._waiting) > MAX_WAITING + len(wires):
             del self._waiting[0]
             raise QueueFullError(
-                f"Over {MOST_WAITING} tables are waiting to be appended, so the oldest was "
+                f"Over {MAX_WAITING} tables are waiting to be appended, so the oldest was "
                 "dropped. Check that every connected node sends a table."
             )
         return [each for _, _, each in taken]

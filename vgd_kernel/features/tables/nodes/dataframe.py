@@ -34,7 +34,7 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.libraries import load_beside
 from vgd_kernel.model.table_values import own_rows
 
-_TOLD_EACH = 1000
+_STATUS_INTERVAL = 1000
 """The status is updated for each message up to this count, then at its multiples."""
 
 _TABLE = {"mode": ["table", "collect"]}
@@ -143,7 +143,7 @@ class DataFrame(Node):
     def _collector(
         self, ctx: Context, path: paths.Path, put: Callable[[Message, Any], Any]
     ) -> Receive:
-        most, state, send = number(self.count), ctx.state, ctx.send
+        limit, state, send = number(self.count), ctx.state, ctx.send
         advice = "Set msg.complete on the last message."
         warn_of_leftovers(ctx, lambda: len(state.get("rows", ())), "row", advice)
 
@@ -157,9 +157,9 @@ class DataFrame(Node):
             if value is not UNDEFINED:
                 rows.extend(rows_of(value))
                 state["messages"] = state.get("messages", 0) + 1
-            taken = state.get("messages", 0)
-            if "complete" not in msg and not 0 < most <= taken:
-                if taken < _TOLD_EACH or taken % _TOLD_EACH == 0:
+            received = state.get("messages", 0)
+            if "complete" not in msg and not 0 < limit <= received:
+                if received < _STATUS_INTERVAL or received % _STATUS_INTERVAL == 0:
                     ctx.status("blue", "dot", f"{len(rows)} rows")
                 return
             state["rows"], state["messages"] = [], 0

@@ -51,10 +51,10 @@ _METHODS = {"trim": "strip", "length": "len"}
 
 Order = Literal["auto", "day", "month", "seconds", "excel", "format"]
 
-_LOOKED_AT = 2000
+_SAMPLE_SIZE = 2000
 _TIME = re.compile(r"(,? +|T)\d\d?:\d\d(:\d\d(\.\d+)?)?( ?[AaPp][Mm])?$")
 _NUMERIC = re.compile(r"\d\d?([./-])\d\d?\1(\d{4}|\d\d)")
-_UNMISTAKABLE = (
+_UNAMBIGUOUS = (
     "%Y/%m/%d", "%Y.%m.%d", "%d %b %Y", "%d %B %Y", "%d. %B %Y", "%d-%b-%Y", "%d-%b-%y",
     "%b %d, %Y", "%B %d, %Y", "%b %d %Y", "%B %Y", "%b %Y",
 )  # fmt: skip
@@ -266,9 +266,9 @@ def _guess(table: Table, name: str, order: Order) -> str:
             field="order",
         )
     values = table.frame[name].dropna().drop_duplicates().astype("string").str.strip()
-    if len(values) > _LOOKED_AT:  # one time of each day: a log's first rows may all be 01/01
+    if len(values) > _SAMPLE_SIZE:  # one time of each day: a log's first rows may all be 01/01
         values = values[~values.str.replace(_TIME.pattern, "", regex=True).duplicated()]
-        values = values.head(_LOOKED_AT)
+        values = values.head(_SAMPLE_SIZE)
     time = next(iter(Counter(map(_time_format, values)).most_common(1)), ("", 0))[0]
     shapes = Counter((m[1], len(m[2])) for value in values if (m := _NUMERIC.match(value)))
     sign, digits = next(iter(shapes.most_common(1)), (("/", 4), 0))[0]
@@ -277,7 +277,7 @@ def _guess(table: Table, name: str, order: Order) -> str:
         sign.join((*two, year)) + time for two in (("%d", "%m"), ("%m", "%d"))
     )
     numeric = {"day": [day_first], "month": [month_first]}.get(order, [day_first, month_first])
-    formats = [*numeric, "ISO8601", *(format + time for format in _UNMISTAKABLE)]
+    formats = [*numeric, "ISO8601", *(format + time for format in _UNAMBIGUOUS)]
     read = {f: pd.to_datetime(values, format=f, errors="coerce", utc=True) for f in formats}
     best = max(formats, key=lambda format: read[format].count())
     if order == "auto" and best == day_first and sign != ".":  # with points, the day is first

@@ -19,7 +19,7 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 
-MOST_STEPS = 2000
+MAX_STEPS = 2000
 """Rows that are forecast for one series of a table."""
 
 TESTED_ROWS = 500
@@ -204,9 +204,9 @@ def _future(table: SeriesTable, points: Points, horizon_s: float) -> tuple[Any, 
         return [], []
     step_s = median_low(gaps_s)
     steps = range(1, max(1, round(horizon_s / step_s)) + 1)
-    if len(steps) > MOST_STEPS:
+    if len(steps) > MAX_STEPS:
         raise FieldError(
-            f"The horizon spans {len(steps):,} rows; the limit is {MOST_STEPS:,}. Shorten it, or "
+            f"The horizon spans {len(steps):,} rows; the limit is {MAX_STEPS:,}. Shorten it, or "
             "resample the table.",
             field="ahead_s",
         )

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 
-_UNCHOSEN = "No second table is selected. Choose one of the two nodes connected to this one."
+_NO_SECOND_TABLE = "No second table is selected. Choose one of the two nodes connected to this one."
 _MATCHES = {"how": ["left", "inner", "right", "outer", "semi", "anti", "asof"]}
 _AS_OF = {"how": ["asof"]}
 _DIFFERENCES = {"case": "case", "spaces": "spaces", "type": "number format"}
@@ -48,11 +48,11 @@ _ORDINALS = ("first", "second", "third", "fourth", "fifth")
 
 How = Literal["left", "inner", "right", "outer", "semi", "anti", "append", "asof"]
 
-MOST_ROWS = 20_000_000
+MAX_ROWS = 20_000_000
 """Limit on a join that multiplies rows, so that a wrong key cannot exhaust memory."""
 
 
-MOST_WAITING = 100
+MAX_WAITING = 100
 
 LONG_WAIT_S = 600
 """A round's tables arrive within minutes; an older one may be from a failed round."""
@@ -185,7 +185,7 @@ class JoinTables(TableStep):
         """Return the join of the two tables that arrive."""
         tables = self.input_tables(arrivals)
         if len(tables) < 2:
-            raise FieldError(_UNCHOSEN, field="right")
+            raise FieldError(_NO_SECOND_TABLE, field="right")
         frame, warnings = self.apply(tables[""], tables["right"])
         return Preview(table=frame, notes=warnings)
 
@@ -197,7 +197,7 @@ class JoinTables(TableStep):
         """Pair the tables as they come."""
         load_beside("pandas")
         pairing, has_second = Pairing(is_lookup=self.lookup), False
-        heard: set[str | None] = set()
+        senders: set[str | None] = set()
         waiting = pairing.waiting[:1] if self.lookup else pairing.waiting
         advice = "Check that both inputs send a table."
         warn_of_leftovers(ctx, lambda: sum(map(len, waiting)), "table", advice)
@@ -206,13 +206,13 @@ class JoinTables(TableStep):
             nonlocal has_second
             sender = msg.pop(SENDER, None)
             if not self.right:
-                raise FieldError(_UNCHOSEN, field="right")
+                raise FieldError(_NO_SECOND_TABLE, field="right")
             is_second = self.is_second(sender, msg)
             pairs = pairing.add(msg, is_second=is_second, time_s=ctx.time())
             has_second |= is_second
             if not has_second:
-                heard.add(sender)
-                self._check_wires(ctx, heard)
+                senders.add(sender)
+                self._check_wires(ctx, senders)
             hold(ctx, self, msg, pairing)
             if not pairs:
                 ctx.status(
@@ -231,10 +231,10 @@ class JoinTables(TableStep):
 
         return ctx.parallel(work, at_once=1)
 
-    def _check_wires(self, ctx: Context, heard: set[str | None]) -> None:
+    def _check_wires(self, ctx: Context, senders: set[str | None]) -> None:
         """Raise if every wire has delivered a first table, as after inserting a node."""
         wires = {id for id, _ in platform(ctx).senders}
-        if len(wires) > 1 and wires <= heard:
+        if len(wires) > 1 and wires <= senders:
             ctx.status("red", "ring", "choose the second table")
             raise FieldError(
                 f'Every input has received a table, but none came from "{self.right}". Choose the '
@@ -259,9 +259,9 @@ def appended(*tables: Table) -> str:
     ]
     names = {name for _, _, frame in filled for name in frame.columns}
     for which, _, frame in filled:
-        if lacking := sorted(names.difference(frame.columns)):
+        if missing := sorted(names.difference(frame.columns)):
             tables[0].warn(
-                f"{which.capitalize()} has no column {quoted(lacking)}, so its rows are empty "
+                f"{which.capitalize()} has no column {quoted(missing)}, so its rows are empty "
                 "there."
             )
     kinds: dict[str, tuple[str, str]] = {}
@@ -326,8 +326,8 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
     """
     how = node.how
     if _is_void(left) or _is_void(right):
-        other, keeping = (right, "right") if _is_void(left) else (left, "left anti asof")
-        yield other.name if how in ("outer", *keeping.split()) else f"{other}.head(0)"
+        other, preserving = (right, "right") if _is_void(left) else (left, "left anti asof")
+        yield other.name if how in ("outer", *preserving.split()) else f"{other}.head(0)"
         return
     names, second = list(keys), right.name
     choices = (node.ignoreCase, node.ignoreSpaces, node.ignoreType)
@@ -375,21 +375,21 @@ def _check_types(left: Table, name: str, right: Table, other: str) -> None:
     """Raise a `FieldError` if no value of one key column can equal a value of the other."""
     if left.frame is None or right.frame is None:
         return
-    ours, theirs = left.frame[name], right.frame[other]
+    first, second = left.frame[name], right.frame[other]
     kinds = {left.kind(name), right.kind(other)}
-    if len(kinds) == 1 or not ours.count() or not theirs.count():
+    if len(kinds) == 1 or not first.count() or not second.count():
         return
     if kinds == {"date", "text"}:
         dates(left, name, "keys")  # reports invalid dates
         dates(right, other, "keys")
     elif kinds != {"number", "text"} or not all(
         functions()["parse_numbers"](side.drop_duplicates().astype(object)).count()
-        for side in (ours, theirs)
+        for side in (first, second)
     ):
         raise FieldError(
             f'The key columns have different types: "{name}" in the first table has type '
-            f'{left.kind(name)}, such as "{ours.dropna().iloc[0]}", and "{other}" in the second '
-            f'has type {right.kind(other)}, such as "{theirs.dropna().iloc[0]}". Choose other '
+            f'{left.kind(name)}, such as "{first.dropna().iloc[0]}", and "{other}" in the second '
+            f'has type {right.kind(other)}, such as "{second.dropna().iloc[0]}". Choose other '
             'columns, or convert one with "clean table".',
             field="keys",
         )
@@ -406,29 +406,29 @@ def _check_keys(
         key = left.frame[names[0]]
         if key.dtype.kind in "iu" or not _may_be_near(key[positions < 0], second[names[0]]):
             return
-    ours, theirs = helpers["key_tables"](left.frame, second, names, ignore)
-    if node.how not in ("semi", "anti", "asof") and theirs.duplicated().any():
-        keyed = Table(left.name, ours.set_axis(names, axis=1), left.warnings)
-        _check_growth(keyed, theirs.dropna().set_axis(names, axis=1), node.how, node.many)
-    distinct = ours.drop_duplicates()
-    is_matched = helpers["has_match"](distinct, theirs)
-    if len(ours) and not is_matched.any() and node.how not in ("semi", "anti"):
+    left_keys, right_keys = helpers["key_tables"](left.frame, second, names, ignore)
+    if node.how not in ("semi", "anti", "asof") and right_keys.duplicated().any():
+        keyed = Table(left.name, left_keys.set_axis(names, axis=1), left.warnings)
+        _check_growth(keyed, right_keys.dropna().set_axis(names, axis=1), node.how, node.many)
+    distinct = left_keys.drop_duplicates()
+    is_matched = helpers["has_match"](distinct, right_keys)
+    if len(left_keys) and not is_matched.any() and node.how not in ("semi", "anti"):
         left.warn(f"No rows in the first table have a match in {quoted(names)}.")
     if is_matched.all():
         return
-    if warning := near_misses(distinct[~is_matched].dropna(), theirs, names):
+    if warning := near_misses(distinct[~is_matched].dropna(), right_keys, names):
         left.warn(warning)
 
 
-def _may_be_near(unmatched: pd.Series[Any], theirs: pd.Series[Any]) -> bool:
+def _may_be_near(unmatched: pd.Series[Any], right_keys: pd.Series[Any]) -> bool:
     """Rule out near misses quickly, by ignoring even more than the options of a join can."""
 
     def outline(key: object) -> str:
         text = "".join(str(key).split()).casefold()
         return text.strip("+-0.") if text.lstrip("+-")[:1].isdigit() else text
 
-    ours = set(map(outline, unmatched.unique().tolist()))
-    return bool(ours) and not ours.isdisjoint(map(outline, theirs.tolist()))
+    outlines = set(map(outline, unmatched.unique().tolist()))
+    return bool(outlines) and not outlines.isdisjoint(map(outline, right_keys.tolist()))
 
 
 def near_misses(unmatched: pd.DataFrame, theirs: pd.DataFrame, names: Sequence[str]) -> str:
@@ -488,23 +488,23 @@ def _count_gaps(table: Table, which: str, frame: pd.DataFrame, names: list[str])
     )
 
 
-def _check_growth(left: Table, theirs: pd.DataFrame, how: How, expects_many: bool) -> None:
+def _check_growth(left: Table, right_keys: pd.DataFrame, how: How, expects_many: bool) -> None:
     """Count the rows of a join before it is made."""
     import pandas as pd
 
     assert left.frame is not None, "only known tables are counted"
-    names = list(theirs.columns)
-    if not theirs.duplicated().any():
+    names = list(right_keys.columns)
+    if not right_keys.duplicated().any():
         return
-    sizes = [keys.groupby(names, observed=True).size() for keys in (left.frame[names], theirs)]
+    sizes = [keys.groupby(names, observed=True).size() for keys in (left.frame[names], right_keys)]
     matched = pd.concat(sizes, axis=1, join="inner")
-    ours, matches = matched.iloc[:, 0], matched.iloc[:, 1]
+    counts, matches = matched.iloc[:, 0], matched.iloc[:, 1]
     if matched.empty or matches.max() == 1:
         return
-    rows = int((ours * matches).sum())
-    rows += len(left.frame) - int(ours.sum()) if how in ("left", "outer") else 0
+    rows = int((counts * matches).sum())
+    rows += len(left.frame) - int(counts.sum()) if how in ("left", "outer") else 0
     if how in ("right", "outer"):
-        rows += len(theirs) - int(matches.sum())
+        rows += len(right_keys) - int(matches.sum())
     worst = matches.idxmax()
     seen = (
         f"{counted(len(left.frame), 'row')} in the first table would become {rows:,} because "
@@ -512,8 +512,8 @@ def _check_growth(left: Table, theirs: pd.DataFrame, how: How, expects_many: boo
         f"times in {quoted(names)} of the second table"
     )
     advice = 'Add a key, or remove the duplicates with "unique rows".'
-    if rows > max(MOST_ROWS, len(left.frame) + len(theirs)):
-        raise FieldError(f"{seen}. The limit is {MOST_ROWS:,} rows. {advice}", field="keys")
+    if rows > max(MAX_ROWS, len(left.frame) + len(right_keys)):
+        raise FieldError(f"{seen}. The limit is {MAX_ROWS:,} rows. {advice}", field="keys")
     if not expects_many:
         left.warn(f"The join multiplies rows: {seen}. {advice}")
 
@@ -535,7 +535,7 @@ class Pairing:
         self.doubt = ""
         self._since_s: tuple[list[float], list[float]] = ([], [])
         self._is_lookup = is_lookup
-        self._goes_by_id = False
+        self._matches_by_id = False
 
     def holds(self, msg: Message) -> bool:
         """Return whether a message is still waiting."""
@@ -566,18 +566,18 @@ class Pairing:
             return [(msg, seconds[0])]
         ids = [other.get("_msgid") for other in others]
         has_twin = "_msgid" in msg and msg["_msgid"] in ids
-        self._goes_by_id |= has_twin
-        if has_twin or (others and not self._goes_by_id):
+        self._matches_by_id |= has_twin
+        if has_twin or (others and not self._matches_by_id):
             at = ids.index(msg["_msgid"]) if has_twin else 0
             partner, waited_s = others.pop(at), time_s - self._since_s[not is_second].pop(at)
             self.doubt = "" if has_twin else _doubt(waited_s, len(others), is_first=is_second)
             return [(partner, msg) if is_second else (msg, partner)]
         own.append(msg)
         self._since_s[is_second].append(time_s)
-        if len(own) > MOST_WAITING:
+        if len(own) > MAX_WAITING:
             del own[0], self._since_s[is_second][0]
             raise QueueFullError(
-                f"{MOST_WAITING} tables are waiting to be joined, so the oldest was dropped. "
+                f"{MAX_WAITING} tables are waiting to be joined, so the oldest was dropped. "
                 'Check "Second table", or turn on "Reuse the second table".'
             )
         return []

@@ -23,8 +23,8 @@ from vgd_kernel.model import Label, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 
-MOST_COLUMNS = 2000
-MOST_CELLS = 200_000_000
+MAX_COLUMNS = 2000
+MAX_CELLS = 200_000_000
 """1.6 GB of numbers."""
 
 _NO_HEADING = "(empty)"
@@ -125,12 +125,12 @@ class PivotTable(TableStep):
         if (frame := table.frame) is None:
             return
         width, height = frame[self.column].nunique(), len(frame) if rows else 1
-        if width <= MOST_COLUMNS and width * height > MOST_CELLS:
+        if width <= MAX_COLUMNS and width * height > MAX_CELLS:
             height = len(frame[rows].drop_duplicates())
-        if width > MOST_COLUMNS or width * height > MOST_CELLS:
+        if width > MAX_COLUMNS or width * height > MAX_CELLS:
             raise FieldError(
                 f'Column "{self.column}" has {width:,} distinct values, but a pivot can create at '
-                f"most {min(MOST_COLUMNS, MOST_CELLS // height):,} columns here. Choose a column "
+                f"most {min(MAX_COLUMNS, MAX_CELLS // height):,} columns here. Choose a column "
                 "with fewer values, or filter the rows first.",
                 field="column",
             )

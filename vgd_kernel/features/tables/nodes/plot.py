@@ -38,7 +38,7 @@ _SUMMARIES = {
     "max": "Maximum", "count": "Row count",
 }  # fmt: skip
 _MAP = {"kind": ["map"]}
-_COLOURED = {"kind": ["map", "heatmap"]}
+_COLORED = {"kind": ["map", "heatmap"]}
 
 
 def _unless(*kinds: str) -> dict[str, list[str]]:
@@ -87,7 +87,7 @@ class Plot(Node):
                 widget="column", types=["number"], empty="detect by name", when=_MAP, half=True
             ),
             "region": hint(widget="column", types=["text"], empty="detect by name", when=_MAP),
-            "value": hint(widget="column", types=["number"], empty="automatic", when=_COLOURED),
+            "value": hint(widget="column", types=["number"], empty="automatic", when=_COLORED),
             "summary": hint(labels=_SUMMARIES, when=_unless("histogram", "box")),
             "color": hint(
                 "", "", widget="column", empty="none", when=_unless("heatmap"), half=True

@@ -333,18 +333,20 @@ def preview_of(node: ReadTable, msg: Mapping[str, Any]) -> Preview:
 
 def reader(node: ReadTable, ctx: Context) -> Receive:
     """Return the handler; without a wire into the node, it is also called at the start."""
-    locate, stopped, doing = locator(ctx), threading.Event(), ["reading"]
+    locate, stopped, activity = locator(ctx), threading.Event(), ["reading"]
     reuse = reuse_of(ctx, node)
     ctx.on_close(stopped.set)
 
     def progress(text: str) -> None:
         if stopped.is_set():
             raise TableError("The flow was stopped.")
-        doing[0] = text
+        activity[0] = text
 
     def show_progress() -> None:
-        ctx.status("blue", "ring", doing[0])
-        if doing[0] != "reading":  # the file was found; a large one must not hold up a deployment
+        ctx.status("blue", "ring", activity[0])
+        if (
+            activity[0] != "reading"
+        ):  # the file was found; a large one must not hold up a deployment
             ctx.report_ready()
 
     async def work(msg: Message) -> Message:
@@ -360,7 +362,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         finally:
             ticks.cancel()
         ctx.report_ready()
-        _tell(ctx, reading)
+        _report_reading(ctx, reading)
         msg["payload"] = reading.frame
         if name:
             msg["filename"] = reading.files[0] if "://" in name else name_of(node.path, msg)
@@ -392,7 +394,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
     return receive
 
 
-def _tell(ctx: Context, reading: Reading) -> None:
+def _report_reading(ctx: Context, reading: Reading) -> None:
     for note in reading.notes:
         ctx.log(note)
     for warning in reading.warnings:

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes._page.tiles import Tile
 
 
-MOST_PARTS = 100
+MAX_PARTS = 100
 
 SETTLE_S = 0.2
 """Delay after the last expected section, in case a wire delivers further ones."""
@@ -138,7 +138,7 @@ class Report(Node):
     def start(self, ctx: Context) -> Receive:
         """Collect sections, and write the page in a thread."""
         load_beside("pandas")
-        return Gatherer(self, ctx).take
+        return SectionCollector(self, ctx).take
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,7 +185,7 @@ def html_of(node: Report, parts: Sequence[Part], warnings: Sequence[str], time_s
     )
 
 
-class Gatherer:
+class SectionCollector:
     """Collects the sections of one report node, and writes its page.
 
     A round is complete when every connected node has sent a section. If the wait times out first,
@@ -199,8 +199,8 @@ class Gatherer:
         self._older: dict[tuple[str, ...], Part] = {}
         self._fresh: dict[tuple[str, ...], Part] = {}
         self._timer: Timer | None = None
-        self._is_whole = False
-        self._turn = asyncio.Lock()
+        self._is_complete = False
+        self._lock = asyncio.Lock()
         self._round = ""
         self._counts: dict[tuple[str, ...], int] = {}
 
@@ -211,7 +211,7 @@ class Gatherer:
             return
         sender = str(msg.pop(SENDER, ""))
         name = dict(self._ctx.senders).get(sender, "")
-        async with self._turn:
+        async with self._lock:
             part = await asyncio.to_thread(part_of, self._node, msg, sender, name)
             self._add(part, msg)
         wires = [id for id, _ in self._ctx.senders]
@@ -219,9 +219,9 @@ class Gatherer:
         if silent:
             due = len(set(wires))
             self._ctx.status("blue", "ring", f"{due - len(silent)} of {due} sections")
-        if self._timer is None or not (silent or self._is_whole):  # a stream never postpones it
+        if self._timer is None or not (silent or self._is_complete):  # a stream never postpones it
             self._stop_timer()
-            self._is_whole = not silent
+            self._is_complete = not silent
             delay_s = self._node.wait if silent else SETTLE_S
             self._timer = self._ctx.after(delay_s, lambda: self._ctx.spawn(self._publish(msg)))
 
@@ -237,23 +237,23 @@ class Gatherer:
         kind = (part.sender, str(msg.get("topic") or ""), part.tiles[0].kind)
         self._counts[kind] = self._counts.get(kind, 0) + 1
         key = (*kind, str(self._counts[kind]))
-        if key not in self._fresh and len(self._fresh) >= MOST_PARTS:
+        if key not in self._fresh and len(self._fresh) >= MAX_PARTS:
             raise FlowError(
-                f"The report has reached the limit of {MOST_PARTS} sections. Combine them in a "
+                f"The report has reached the limit of {MAX_PARTS} sections. Combine them in a "
                 "table."
             )
         self._fresh[key] = part
 
     async def _publish(self, last: Message) -> None:
         ctx, msg = self._ctx, {"_msgid": last.get("_msgid")}
-        async with self._turn:
+        async with self._lock:
             self._stop_timer()
             senders, fresh = list(ctx.senders), self._fresh
             if not fresh:
                 return
             silent = dict(senders).keys() - {part.sender for part in fresh.values()}
             older = {key: part for key, part in self._older.items() if part.sender in silent}
-            warnings = [_lacking(senders, silent, has_older=bool(older))] if silent else []
+            warnings = [_missing_warning(senders, silent, has_older=bool(older))] if silent else []
             for warning in warnings:
                 ctx.log(warning, level="warn")
             self._older, self._fresh = older | fresh, {}
@@ -301,7 +301,9 @@ class Gatherer:
         return await asyncio.to_thread(store)
 
 
-def _lacking(senders: Sequence[tuple[str, str]], silent: Set[str], *, has_older: bool) -> str:
+def _missing_warning(
+    senders: Sequence[tuple[str, str]], silent: Set[str], *, has_older: bool
+) -> str:
     names = ", ".join(f'"{name}"' if name else "a node" for id, name in senders if id in silent)
     outcome = (
         "the section from the previous report was reused" if has_older else "its section is missing"

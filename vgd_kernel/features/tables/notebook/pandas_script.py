@@ -27,8 +27,7 @@ from vgd_kernel.features.tables.nodes.check_table import CheckTable
 from vgd_kernel.features.tables.nodes.dataframe import DataFrame
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
-from vgd_kernel.features.tables.notebook.long_lines import wrapped
-from vgd_kernel.features.tables.notebook.preamble import preamble
+from vgd_kernel.features.tables.notebook.script_format import preamble, wrapped
 from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import has_environment
@@ -43,7 +42,7 @@ _PLAIN = (*_PASSING, "inject", "debug", "comment")
 _UNWRITTEN = (*_PLAIN, "report")
 """The script shows the parts of a report, and says that it makes no page of them."""
 
-_OLDER = ("dataframe", "plot")
+_LEGACY_TYPES = ("dataframe", "plot")
 """Flows of these alone were written as the script that builds them, and still are."""
 
 _WITHOUT_PAGE = '# These are the report\'s sections. To generate the page, use to_python("flow").'
@@ -52,7 +51,7 @@ _WITHOUT_EXAMPLE = (
     "# and integers overflow above 9.2e18. Use to_python(example=table) to match your data."
 )
 
-_TAKEN = frozenset({
+_RESERVED_NAMES = frozenset({
     "pd", "np", "px", "io", "closing", "cursor", "database", "decimal", "feather", "file", "fsspec",
     "glob", "operator", "parquet", "part", "parts", "path", "total_row", *dir(builtins),
     *keyword.kwlist,
@@ -76,7 +75,7 @@ def is_of_tables(document: FlowDocument, registry: Registry) -> bool:
         node for node in nodes if node.config is not None and node.builtin_type not in others
     ]
     are_tables = all(isinstance(node.config, WritesPandas) for node in working)
-    return are_tables and any(node.builtin_type not in _OLDER for node in working)
+    return are_tables and any(node.builtin_type not in _LEGACY_TYPES for node in working)
 
 
 def pandas_script(
@@ -341,4 +340,4 @@ def _reserved() -> frozenset[str]:
     """Return the names that a table must not hide."""
     from vgd_kernel.features.tables.nodes._formats import script_reading, script_writing  # heavy
 
-    return _TAKEN.union(vars(script_reading), vars(script_writing), _helpers.names())
+    return _RESERVED_NAMES.union(vars(script_reading), vars(script_writing), _helpers.names())

@@ -6,11 +6,11 @@ import asyncio
 import contextlib
 import threading
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 from weakref import WeakSet
 
 import pandas as pd
@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._table import counted
 from vgd_kernel.features.tables.nodes._table_files import locator
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.plan import sinks
-from vgd_kernel.features.tables.plan.cluster.connection import cluster_access
+from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError
 from vgd_kernel.features.tables.plan.lowering import NotLowered
 from vgd_kernel.features.tables.plan.lowering.query import visible
 from vgd_kernel.features.tables.plan.table import (
@@ -34,17 +34,20 @@ from vgd_kernel.features.tables.plan.table import (
 from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message, Node
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.reuse import reuse_of
-from vgd_kernel.model.services import limits_of
+from vgd_kernel.model.services import HeavyWork, limits_of
+from vgd_kernel.services.heavy.cluster_tasks import NoClusterError
+from vgd_kernel.services.heavy.heavy import Heavy
+from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
 
 T = TypeVar("T")
 
 _PROGRESS_S = 0.5
 _NOT_RUN = "not run: an earlier node failed"
 
-_turn = threading.Lock()
+_query_lock = threading.Lock()
 """Serializes queries: each one uses all cores and assumes that all free memory is its own."""
 
 _sources: WeakSet[SourceTable] = WeakSet()
@@ -85,14 +88,14 @@ async def _in_thread(
     work = Work(settings)
 
     def in_turn() -> T:
-        while not _turn.acquire(timeout=0.05):
+        while not _query_lock.acquire(timeout=0.05):
             work.progress("waiting for another query")
         try:
             return compute(work)
         except MemoryError:
             raise OutOfMemoryError("the table does not fit") from None
         finally:
-            _turn.release()
+            _query_lock.release()
 
     def show() -> None:
         if not is_quiet:
@@ -300,3 +303,37 @@ def _report(table: LazyTable, msg: Message) -> None:
             )
         else:
             origin.ctx.status("green", "dot", text)
+
+
+_NO_CLUSTER = (
+    "VGD_TABLE_CLUSTER is on, but there is no Dask cluster. Set VGD_SCHEDULER to a scheduler's "
+    "address, create a distributed.Client, or deploy the flow."
+)
+
+
+@contextlib.asynccontextmanager
+async def cluster_access(ctx: Context, work: Work) -> AsyncIterator[None]:
+    """Set `Work.connect` if the settings ask for the cluster; nothing connects before its call."""
+    if not work.settings.table_cluster:
+        yield
+        return
+    tasks = cast(Heavy, ctx.service(HeavyWork)).tasks  # type: ignore[type-abstract]  # by protocol
+    loop = asyncio.get_running_loop()
+
+    def connect() -> Any:
+        work.progress("connecting to the cluster")
+        try:
+            return asyncio.run_coroutine_threadsafe(tasks.client(), loop).result()
+        except PlatformError as error:
+            if isinstance(error, NoClusterError) and SERVER_FOLDER_VARIABLE in whole_environment():
+                return None  # a job has the setting from a server, which has it for deployments
+            advice = "To run table queries on this machine, turn off VGD_TABLE_CLUSTER."
+            cause = _NO_CLUSTER if isinstance(error, NoClusterError) else error
+            raise ClusterError(f"{cause} {advice}") from None
+
+    tasks.open()
+    work.connect = connect
+    try:
+        yield
+    finally:
+        await tasks.release()

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 _WIDE_COLUMNS = 20
 """A row of a wider table counts as several."""
 
-_PATIENCE_S = 0.5
+_GRACE_S = 0.5
 """A second table that arrives within this time of the last scan costs no extra pass."""
 
 _MIN_POLARS = (2, 2)
@@ -109,7 +109,7 @@ class LazyPlanner:
         while waiting.holds(msg):
             if platform(ctx).run_id in self._scanning:
                 since_s = time.monotonic()
-            elif time.monotonic() - since_s > _PATIENCE_S:
+            elif time.monotonic() - since_s > _GRACE_S:
                 link = Link(ctx, step, self._settings)
                 await link.handle(msg, link.settle(msg, waiting))
                 return

@@ -22,9 +22,8 @@ from vgd_kernel.features.tables.plan.files import (
     wait_for_next_timestamp,
 )
 from vgd_kernel.features.tables.plan.parquet import scan_parquet
-from vgd_kernel.features.tables.plan.scratch import scratch_folder
 from vgd_kernel.features.tables.plan.table import SourceTable
-from vgd_kernel.features.tables.plan.work import Work
+from vgd_kernel.features.tables.plan.work import Work, scratch_folder
 from vgd_kernel.features.tables.preview import FieldError
 
 _recent: deque[tuple[object, Scan]] = deque(maxlen=8)

@@ -8,8 +8,11 @@ from __future__ import annotations
 
 import contextlib
 import re
+import shutil
+import weakref
+import zlib
 from abc import abstractmethod
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
@@ -19,9 +22,10 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 
+from vgd_kernel.features.tables.nodes._formats.files import read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
-from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.sources import local_files
+from vgd_kernel.features.tables.nodes._formats.reader import joined, read_table
+from vgd_kernel.features.tables.nodes._formats.sources import Source, local_files
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
@@ -34,10 +38,8 @@ from vgd_kernel.features.tables.plan.lowering.loaded_groups import (
     without_group_order,
 )
 from vgd_kernel.features.tables.plan.lowering.query import LABEL
-from vgd_kernel.features.tables.plan.originals import Originals
 from vgd_kernel.features.tables.plan.process import QueryError, spool
-from vgd_kernel.features.tables.plan.scratch import scratch_folder
-from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
+from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work, scratch_folder
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model.deferred import Deferred
 from vgd_kernel.model.errors import ExpressionError, FlowError
@@ -199,15 +201,15 @@ class LazyTable(Deferred):
         query = self._distributed(scratch, work)
         query, keys = without_group_order(query) if view is None else (query, ())
         output = query.build(has_labels=True)
-        output, kept = output if view is None else view(output), list[Path]()
+        output, outputs = output if view is None else view(output), list[Path]()
 
         def run(frames: Sequence[pl.LazyFrame]) -> list[pl.DataFrame]:
             results = list(zip(frames, spool(frames, scratch, work), strict=True))
-            kept.extend(path for frame, path in results if frame is output)
-            return [pl.DataFrame() if path in kept else _load(path, work) for _, path in results]
+            outputs.extend(path for frame, path in results if frame is output)
+            return [pl.DataFrame() if path in outputs else _load(path, work) for _, path in results]
 
         _, verdict = lowering.execute(query, [output], run)
-        return Spooled(kept[-1], verdict.dtypes, keys), verdict.warnings
+        return Spooled(outputs[-1], verdict.dtypes, keys), verdict.warnings
 
     def _distributed(self, scratch: Path, work: Work) -> Query:
         """Return the query, after the cluster has computed its share if it is to be used."""
@@ -478,3 +480,77 @@ def _query_of(frame: pd.DataFrame, *, is_first: bool) -> Query:
         return lowering.scan(pl.from_pandas(frame).lazy(), frame)
     except (ValueError, TypeError, pa.ArrowException, pl.exceptions.PolarsError):
         raise NotLowered("One of its tables has columns that only pandas supports.") from None
+
+
+_BLOCK_BYTES = 4 * 2**20
+_MAX_DISK_SHARE = 0.25
+
+
+class Originals:
+    """Reads files as they were when they were scanned, even if they have changed since.
+
+    The original content is in a copy, or at the start of the file if rows were appended.
+    """
+
+    def __init__(self, files: Sequence[File], checksums: Mapping[File, int]) -> None:
+        self._files, self._checksums = files, checksums
+        self._copies: dict[File, Path] = {}
+
+    def have_changed(self) -> bool:
+        """Return whether the table has to come from `read`.
+
+        Raises:
+            ChangedError: The content of a file is lost.
+        """
+        have_changed = False
+        for file in self._files:
+            try:
+                file.check()
+            except ChangedError:
+                if not (self._copies or (file in self._checksums and file.has_grown())):
+                    raise
+                have_changed = True
+        return have_changed
+
+    def keep(self, work: Work) -> None:
+        """Copy the files if there is room; the copies last as long as this object."""
+        if self._copies:
+            return
+        with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
+            folder = stack.enter_context(scratch_folder())
+            size_bytes = sum(file.size_bytes for file in self._files)
+            if size_bytes < _MAX_DISK_SHARE * shutil.disk_usage(folder).free:
+                self._copies = {
+                    file: self._copy(file, folder / str(number), work)
+                    for number, file in enumerate(self._files)
+                }
+                weakref.finalize(self, stack.pop_all().close)
+
+    def read(self, options: Options, work: Work) -> pd.DataFrame:
+        """Return the table.
+
+        Raises:
+            TableError: The content of a file is lost, or cannot be copied.
+        """
+        parts = []
+        try:
+            with scratch_folder() as folder:
+                for number, file in enumerate(self._files):
+                    path = self._copies.get(file) or self._copy(file, folder / str(number), work)
+                    source = Source(file.name, path, "")
+                    reading = read_file(source, replace(options, progress=work.progress))
+                    parts.append((source, reading))
+        except OSError as error:
+            raise TableError(f"Could not copy a file that is being written: {error}.") from error
+        return joined(parts, options).frame
+
+    def _copy(self, file: File, target: Path, work: Work) -> Path:
+        checksum = 0
+        with file.path.open("rb") as source, target.open("wb") as copy:
+            while block := source.read(min(_BLOCK_BYTES, file.size_bytes - copy.tell())):
+                work.progress(f"copying {file.name}")
+                checksum = zlib.crc32(block, checksum)
+                copy.write(block)
+        if checksum != self._checksums.get(file):
+            file.check()
+        return target

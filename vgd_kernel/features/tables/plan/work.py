@@ -4,8 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import math
+import os
+import platform
+import shutil
+import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -13,6 +17,8 @@ from typing import Any
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.telemetry.readings import CGROUP
+from vgd_kernel.system import posix
+from vgd_kernel.system.files import lock_file
 
 _ADVICE = 'Filter, group or select columns earlier in the chain, or end it with "write table".'
 _QUERY_ADVICE = "Filter, group or select columns before sorting or joining"
@@ -122,3 +128,36 @@ def _below_ulimit_bytes() -> float:
     used = {psutil.RLIMIT_AS: memory.vms, psutil.RLIMIT_DATA: memory.data}
     rests = [limit - used[kind] for kind in used if (limit := process.rlimit(kind)[0]) > 0]
     return float(max(0, min(rests, default=math.inf)))
+
+
+@contextlib.contextmanager
+def scratch_folder() -> Iterator[Path]:
+    """Yield a locked temporary folder. Those of killed processes, often huge, are removed."""
+    prefix = f"vgd-query-{platform.node()}+"  # locks may not reach other machines
+    with contextlib.ExitStack() as stack:
+        temporary = tempfile.TemporaryDirectory(prefix=prefix, ignore_cleanup_errors=True)
+        folder = Path(stack.enter_context(temporary))
+        with contextlib.suppress(OSError):
+            stack.enter_context(_locked(folder))
+            for other in folder.parent.glob(f"{prefix}*"):
+                _remove_if_abandoned(other)
+        yield folder
+
+
+def _remove_if_abandoned(folder: Path) -> None:
+    with contextlib.suppress(OSError):
+        # An empty one may be about to be locked.
+        if folder.lstat().st_uid == posix.getuid() and any(folder.iterdir()):
+            with _locked(folder):
+                shutil.rmtree(folder)
+
+
+@contextlib.contextmanager
+def _locked(folder: Path) -> Iterator[None]:
+    descriptor = os.open(folder, os.O_RDONLY)  # Windows refuses, so nothing is removed there
+    try:
+        if not lock_file(descriptor):
+            raise BlockingIOError("The folder is in use.")
+        yield
+    finally:
+        os.close(descriptor)

@@ -90,7 +90,7 @@ def find_header(
     names, end = _names(rows, start, height, merges), start + height
     is_guessed = options.header_row is None
     if above := [row for row in rows[:start] if filled(row)]:
-        text = f"Skipped above the table: {shown(above)}."
+        text = f"Skipped above the table: {rows_summary(above)}."
         if is_guessed and _may_be_table(rows[:start], names):
             reading.warnings.append(f'{text} Set "Header row" to confirm or change this.')
         else:
@@ -98,7 +98,7 @@ def find_header(
     if is_guessed and not merges:
         _report_guess(rows, start, end, reading)
     if height and not options.header_rows and _holds_units(rows[end:]):
-        text = f"Skipped as a row of units: {shown([rows[end]])}."
+        text = f"Skipped as a row of units: {rows_summary([rows[end]])}."
         if all(_UNIT.fullmatch(rows[end][at].strip()) for at in filled(rows[end])):
             reading.notes.append(text)
         else:
@@ -136,7 +136,7 @@ def _report_guess(rows: Sequence[Row], start: int, end: int, reading: Reading) -
     is_full = end - start > 1 and len(set(cells)) == len(row) and 0 in filled(rows[start])
     if is_full or not all(re.fullmatch(r"(19|20)\d\d", cell) for cell in numbers):
         reading.warnings.append(
-            f"Row {end} ({shown([row])}) was read as column names, but it may be data. Set "
+            f"Row {end} ({rows_summary([row])}) was read as column names, but it may be data. Set "
             '"Header row" to confirm or change this.'
         )
 
@@ -315,7 +315,7 @@ def column_names(header: Header, reading: Reading) -> list[str]:
     return names
 
 
-def shown(rows: Sequence[Row]) -> str:
+def rows_summary(rows: Sequence[Row]) -> str:
     texts = [quoted(" ".join(text_of(row[at]) for at in filled(row)[:9])) for row in rows[:3]]
     return ", ".join(texts) + (f" and {len(rows) - 3} more rows" if rows[3:] else "")
 
@@ -347,7 +347,7 @@ def find_footer(
                 verdict = "note" if len(footer) < options.footer_rows else "data"
             if verdict == "maybe data":
                 reading.warnings.append(
-                    f"The last row ({shown([row])}) may be a note but was read as data. Set "
+                    f"The last row ({rows_summary([row])}) may be a note but was read as data. Set "
                     '"Footer rows" to confirm or change this.'
                 )
             if verdict.endswith("data"):
@@ -356,10 +356,10 @@ def find_footer(
         end -= 1
     reading.guesses["footerRows"] = str(len(footer))
     if certain := [row for row, each in footer if each == "note"]:
-        reading.notes.append(f"Skipped below the table: {shown(certain)}.")
+        reading.notes.append(f"Skipped below the table: {rows_summary(certain)}.")
     if likely := [row for row, each in footer if each == "maybe note"]:
         reading.warnings.append(
-            f'Skipped below the table: {shown(likely)}. Set "Footer rows" to confirm or change '
+            f'Skipped below the table: {rows_summary(likely)}. Set "Footer rows" to confirm or change '
             "this."
         )
     return len(last) - end, verdict == "maybe total"

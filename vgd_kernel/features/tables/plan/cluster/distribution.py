@@ -23,11 +23,11 @@ from vgd_kernel.features.tables.plan.work import Work
 
 
 def _distributed(query: Query) -> list[Query]:
-    found: list[Query] = []
+    parts: list[Query] = []
     for part in query.walk():
-        if part.reach in ("row", "keys", "append") and all(each in found for each in part.inputs):
-            found.append(part)
-    return found
+        if part.reach in ("row", "keys", "append") and all(each in parts for each in part.inputs):
+            parts.append(part)
+    return parts
 
 
 def why_local(query: Query, step: TableStep) -> str:
@@ -95,7 +95,7 @@ def _download(
         [folder / f"{n}-{at}.arrow" for at in range(len(each))] for n, each in enumerate(tables)
     ]
     targets = [path for own in paths for path in own]
-    wanted = [graph.add(tasks.store, partition) for each in tables for partition in each]
-    for at, content in graph.compute(wanted):
+    refs = [graph.add(tasks.store, partition) for each in tables for partition in each]
+    for at, content in graph.compute(refs):
         targets[at].write_bytes(content)
     return [pl.scan_ipc(own, glob=False, hive_partitioning=False) for own in paths]

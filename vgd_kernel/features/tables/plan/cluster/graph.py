@@ -83,9 +83,9 @@ class Graph:
             raise _failure(ConnectionError("the scheduler is not connected"))
         keys = [each.key for each in watched]
         submitted = self._client.get(self._needed(watched), keys, sync=False)
-        loop, turns = self._client.loop.asyncio_loop, asyncio.Semaphore(_DOWNLOADS)
+        loop, slots = self._client.loop.asyncio_loop, asyncio.Semaphore(_DOWNLOADS)
         pending = {
-            asyncio.run_coroutine_threadsafe(self._download(future, turns), loop): at
+            asyncio.run_coroutine_threadsafe(self._download(future, slots), loop): at
             for at, future in enumerate(submitted)
         }
         try:
@@ -97,16 +97,16 @@ class Graph:
                     submitted[at].release()
                     if at < len(wanted):
                         yield at, result
-                    loop.call_soon_threadsafe(turns.release)
+                    loop.call_soon_threadsafe(slots.release)
         finally:
             for download in pending:
                 download.cancel()
             for future in submitted:
                 future.release()
 
-    async def _download(self, future: Any, turns: asyncio.Semaphore) -> Any:
+    async def _download(self, future: Any, slots: asyncio.Semaphore) -> Any:
         await future.exception()  # waits for it
-        await turns.acquire()
+        await slots.acquire()
         return await self._client.gather(future, direct=False, asynchronous=True)
 
     def _needed(self, wanted: Sequence[TaskRef]) -> dict[Any, Task]:

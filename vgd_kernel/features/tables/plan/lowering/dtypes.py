@@ -90,19 +90,19 @@ def make_probe(
         origins: Supply Python objects, such as dates, of which ``like`` has none left.
     """
     columns = {}
-    made: dict[tuple[str, bool], pd.Series[Any]] = {}
+    cache: dict[tuple[str, bool], pd.Series[Any]] = {}
     for name, column in like.items():
         is_generic = column.dtype.kind in "iufb" or isinstance(column.dtype, pd.StringDtype)
         key = repr(column.dtype), name in gaps
-        if is_generic and key in made:
-            columns[name] = made[key]
+        if is_generic and key in cache:
+            columns[name] = cache[key]
             continue
         if column.dtype == object and not column.count():
             column = next((each[name] for each in origins if name in each), column).astype(object)
         values = _values(column)
         if name in gaps and not (isinstance(column.dtype, np.dtype) and column.dtype.kind in "iub"):
             values.iloc[-1] = None
-        columns[name] = made[key] = values
+        columns[name] = cache[key] = values
     return pd.DataFrame(columns)
 
 

@@ -221,8 +221,8 @@ def _in_key_order(groups: Query, probe: pd.DataFrame, names: list[str]) -> Query
 
     def judge(evidence: Evidence) -> list[str]:
         if evidence.rows.height:
-            ours = to_pandas(evidence.rows, dict(probe.dtypes.items()))
-            if not GroupRows(by=names).apply(ours)[0][names].equals(ours):
+            sorted_keys = to_pandas(evidence.rows, dict(probe.dtypes.items()))
+            if not GroupRows(by=names).apply(sorted_keys)[0][names].equals(sorted_keys):
                 raise NotLowered("Its keys are categories or numbers as text, which pandas sorts.")
         return []
 
@@ -245,5 +245,5 @@ def _category_order(dtype: Any) -> pl.Enum | None:
     """Return the order of categories, unless their case or accents make the reference sort them."""
     if not isinstance(dtype, pd.CategoricalDtype):
         return None
-    is_kept = base_letters(dtype.categories.sort_values().to_series()).is_monotonic_increasing
-    return pl.Enum(list(dtype.categories)) if is_kept else None
+    is_sorted = base_letters(dtype.categories.sort_values().to_series()).is_monotonic_increasing
+    return pl.Enum(list(dtype.categories)) if is_sorted else None

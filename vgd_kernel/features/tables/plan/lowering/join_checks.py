@@ -7,7 +7,7 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.nodes._table import counted, quoted
-from vgd_kernel.features.tables.nodes.join_tables import MOST_ROWS, JoinTables, near_misses
+from vgd_kernel.features.tables.nodes.join_tables import MAX_ROWS, JoinTables, near_misses
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, to_pandas
 from vgd_kernel.features.tables.plan.lowering.query import (
     HIDDEN,
@@ -89,7 +89,7 @@ class JoinChecks:
 
     def _growth(self, first: pl.LazyFrame, second: pl.LazyFrame) -> pl.LazyFrame:
         """Return the row counts, and the key with the most matches."""
-        size, ours, theirs = pl.len().cast(pl.Int64), pl.col("ours"), pl.col("theirs")
+        size, left, right = pl.len().cast(pl.Int64), pl.col("ours"), pl.col("theirs")
         second = second.drop_nulls(self.keys)
         counted_rows = second if self._how in ("right", "outer") else self._relevant(first, second)
         sizes = (
@@ -102,13 +102,13 @@ class JoinChecks:
                 coalesce=True,
             )
         )
-        rows = ours.fill_null(int(self._how in ("right", "outer")))
-        rows *= theirs.fill_null(int(self._how in ("left", "outer")))
+        rows = left.fill_null(int(self._how in ("right", "outer")))
+        rows *= right.fill_null(int(self._how in ("left", "outer")))
         totals = sizes.select(
             *self.keys,
-            first=ours.sum(),
+            first=left.sum(),
             rows=rows.sum(),
-            order=-(theirs * ours.sign()).fill_null(0),
+            order=-(right * left.sign()).fill_null(0),
         )
         worst = totals.sort("order", *self.keys).head(1).rename(self._shown)
         return worst.join(second.select(second=size), how="cross")
@@ -126,7 +126,7 @@ class JoinChecks:
             f"{quoted(parts[key].iloc[0] for key in keys)} appears {matches:,} times in "
             f"{quoted(self.names)} of the second table"
         )
-        if rows > max(MOST_ROWS, first + parts["second"].max()):
+        if rows > max(MAX_ROWS, first + parts["second"].max()):
             raise NotLowered(f"{seen}.")
         advice = 'Add a key, or remove the duplicates with "unique rows".'
         return [] if self._many else [f"The join multiplies rows: {seen}. {advice}"]
@@ -155,11 +155,11 @@ class JoinChecks:
 
         if evidence.rows.is_empty():
             return []
-        theirs = in_order(lambda _, second: second)
-        if not near_misses(to_pandas(evidence.rows, {}), theirs, self.names):
+        right_keys = in_order(lambda _, second: second)
+        if not near_misses(to_pandas(evidence.rows, {}), right_keys, self.names):
             return []
         # the warning quotes the first one, and keeping the order costs too much to do it always
-        ours = in_order(
+        left_keys = in_order(
             lambda first, second: first.join(second, self.keys, "anti", maintain_order="left")
         )
-        return [near_misses(ours, theirs, self.names)]
+        return [near_misses(left_keys, right_keys, self.names)]

@@ -108,16 +108,18 @@ def _join(
         )
         for side, which in enumerate(("first", "second"))
     )
-    ours, theirs = ([name for name in probe.columns if name not in on] for probe in probes)
-    order = [*probes[0].columns, *([] if how in ("semi", "anti") else theirs)]
+    left_names, right_names = (
+        [name for name in probe.columns if name not in on] for probe in probes
+    )
+    order = [*probes[0].columns, *([] if how in ("semi", "anti") else right_names)]
     if how == "right":
-        return _right_join(left, right, checks, ours, order)
+        return _right_join(left, right, checks, left_names, order)
     joined = _matched(left, right, checks, "left" if how == "outer" else how)
     joined = replace(joined, checks=checks.of_matches(), broadcasts=how != "outer")
     if how in ("left", "outer"):
-        joined = _gaining_gaps(joined, theirs, pl.col(MATCHED).null_count())
+        joined = _gaining_gaps(joined, right_names, pl.col(MATCHED).null_count())
     if how == "outer":
-        rest = _gaining_gaps(_matched(right, left, checks, "anti"), ours, pl.len())
+        rest = _gaining_gaps(_matched(right, left, checks, "anti"), left_names, pl.len())
         rest = Query(_adding({_KEYLESS: _is_keyless(checks.keys)}), [rest])
         is_last = pl.col(_KEYLESS).fill_null(value=False)
         by = [is_last]
@@ -131,13 +133,13 @@ def _join(
 
 
 def _right_join(
-    left: Query, right: Query, checks: JoinChecks, ours: list[str], order: list[str]
+    left: Query, right: Query, checks: JoinChecks, left_names: list[str], order: list[str]
 ) -> Query:
     """Join the other way round; a matched row has the first table's spelling of its keys."""
     copies = {f"{HIDDEN}own {name}": pl.col(name) for name in checks.names}
     copied = Query(_adding(copies), [left], reads=frozenset(checks.names))
     joined = replace(_matched(right, copied, checks, "left"), checks=checks.of_matches())
-    joined = _gaining_gaps(joined, ours, pl.col(MATCHED).null_count())
+    joined = _gaining_gaps(joined, left_names, pl.col(MATCHED).null_count())
     merged = {
         name: pl.coalesce(copy, name) for name, copy in zip(checks.names, copies, strict=True)
     }
@@ -178,9 +180,9 @@ def _is_far_smaller(table: Query, other: Query) -> bool:
 
 def _sorts_afterwards(left: Query, right: Query) -> bool:
     """Return whether the second table is so large a source that the first may be held too."""
-    ours, theirs = (sum(each.rows for each in table.walk()) for table in (left, right))
+    left_rows, right_rows = (sum(each.rows for each in table.walk()) for table in (left, right))
     is_source = all(each.step is None for each in right.walk())
-    return is_source and theirs >= max(SORTED_JOIN_ROWS, ours / 2)
+    return is_source and right_rows >= max(SORTED_JOIN_ROWS, left_rows / 2)
 
 
 def _matched(left: Query, right: Query, checks: JoinChecks, how: Any) -> Query:
@@ -195,8 +197,8 @@ def _matched(left: Query, right: Query, checks: JoinChecks, how: Any) -> Query:
             return first.join(second, keys, how, maintain_order="left")
         if sorts:
             rows = first.with_row_index(_ROWS[0]).join(second.with_row_index(_ROWS[1]), keys, how)
-            ours, theirs = (pl.col(name).fill_null(0).cast(pl.UInt64) for name in _ROWS)
-            return rows.sort(ours * 2**32 + theirs).drop(_ROWS)
+            left_row, right_row = (pl.col(name).fill_null(0).cast(pl.UInt64) for name in _ROWS)
+            return rows.sort(left_row * 2**32 + right_row).drop(_ROWS)
         return first.join(second, keys, how, maintain_order="left_right", build_side="force_right")
 
     return Query(

@@ -24,7 +24,7 @@ from vgd_kernel.features.tables.plan.lowering.query import (
 _RANK = f"{HIDDEN}rank of "
 _PACKED = f"{HIDDEN}packed keys"
 _PACKABLE = (pl.Boolean, pl.Int8, pl.Int16, pl.Int32, pl.Int64, pl.UInt8, pl.UInt16, pl.UInt32)
-LOOKED_AT = 1000
+CHECKED_ROWS = 1000
 ACCENTS = r"[\u0300-\u036f]"
 SPELLED = {"ß": "ss", "æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "ð": "d", "ı": "i"}
 
@@ -38,7 +38,7 @@ def holds_words(name: str) -> Check:
     """Return a check that the reference does not take a text column for numbers or times."""
 
     def first_rows(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
-        return table.select(name).head(LOOKED_AT)
+        return table.select(name).head(CHECKED_ROWS)
 
     def measure(output: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
         return first_rows(output, table).select(rows=may_be_number(pl.col(name)).sum())

@@ -116,9 +116,9 @@ def _table(node: ast.expr, source: Query, probe: pd.DataFrame) -> Query:
             ]
             return translator.query(lambda table: table.with_columns(columns), source)
         case ast.Subscript(
-            ast.Name(), ast.Call(ast.Attribute(ast.Name(), "duplicated"), [], given)
+            ast.Name(), ast.Call(ast.Attribute(ast.Name(), "duplicated"), [], named)
         ):
-            options = {name: translator.value(code) for name, code in named_arguments(given)}
+            options = {name: translator.value(code) for name, code in named_arguments(named)}
             return _distinct(source, probe, options.get("subset"), "duplicates")
         case ast.Subscript(ast.Name(), key) if isinstance(translator.value(key), list):
             return _select(source, translator.value(key))

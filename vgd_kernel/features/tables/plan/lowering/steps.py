@@ -72,9 +72,9 @@ def scan(frame: pl.LazyFrame, sample: pd.DataFrame, rows: int = 0) -> Query:
     casts = {}
     for name, kind in frame.collect_schema().items():
         is_category = isinstance(kind, pl.Categorical | pl.Enum)
-        wanted = pl.String() if is_category else polars_type(sample[name].dtype)
-        if wanted is not None and wanted != kind:
-            casts[name] = wanted
+        target = pl.String() if is_category else polars_type(sample[name].dtype)
+        if target is not None and target != kind:
+            casts[name] = target
     typed = frame.cast(pl.Schema(casts)) if casts else frame
     probes = Probes(make_probe(sample), make_probe(sample, sample.columns))
     return Query(lambda: typed, renumbers=True, probes=probes, rows=rows or len(sample))

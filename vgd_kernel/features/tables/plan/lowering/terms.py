@@ -58,9 +58,9 @@ class Term:
             first = self.value.dropna().iloc[0]
             if isinstance(first, Decimal) and first.is_finite():
                 return pl.Decimal(38, max(0, -int(first.as_tuple().exponent)))
-        if (found := column_type(self._column())) is None:
+        if (kind := column_type(self._column())) is None:
             raise NotLowered(f"Only pandas can calculate with values of type {self.dtype}.")
-        return found
+        return kind
 
     @property
     def raw(self) -> pl.Expr:

@@ -62,12 +62,12 @@ def _unique(keys: list[pl.Expr], *, skips_empty: bool) -> Check:
 
 
 def _row_count(rule: check_table.Check) -> Check:
-    least, most = (read_number(text) for text in (rule.min or "0", rule.max or str(2**62)))
-    if not (isinstance(least, int) and isinstance(most, int)):
+    minimum, maximum = (read_number(text) for text in (rule.min or "0", rule.max or str(2**62)))
+    if not (isinstance(minimum, int) and isinstance(maximum, int)):
         raise NotLowered("A limit of the row count is not an integer.")
 
     def judge(evidence: Evidence) -> list[str]:
-        if not least <= (rows := evidence.counts["rows"]) <= most:
+        if not minimum <= (rows := evidence.counts["rows"]) <= maximum:
             raise NotLowered(f"The row count, {rows:,}, is out of range.")
         return []
 
