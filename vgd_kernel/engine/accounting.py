@@ -1,4 +1,4 @@
-"""Memory and time that each flow (tab) of a run takes, estimated when it is asked."""
+"""Estimates the memory and CPU time that each flow (tab) of a run uses, on request."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ from vgd_kernel.engine.world import World
 from vgd_kernel.model.limits import QueuePolicy
 
 _MEASURED = 256
-"""Queued messages that are measured; the others count as their mean."""
+"""The number of queued messages that are measured; the others are assumed to have their mean size.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +51,7 @@ class FlowAccount:
 
     @property
     def bytes(self) -> int:
-        """Estimated memory in all."""
+        """The total estimated memory usage."""
         return self.queued_bytes + self.context_bytes
 
     def to_json(self) -> dict[str, Any]:
@@ -66,12 +67,7 @@ class _Sum:
 
 
 def account(world: World, queued: Iterable[tuple[Target, Any]]) -> dict[str, FlowAccount]:
-    """Return the account of each tab of a run.
-
-    Args:
-        world: The run.
-        queued: What waits in its queue.
-    """
+    """Return the resource usage of each tab, given the entries in the run's queue."""
     limits = world.limits
     sums: dict[Load, _Sum] = {load: _Sum() for load in limits.loads().values()}
     for node in world.nodes.values():

@@ -1,4 +1,4 @@
-"""What goes on in a run beside the queue: timers and tasks, and whether anything is due."""
+"""Tracks a run's tasks and pending timers, to detect when the run is idle."""
 
 from __future__ import annotations
 
@@ -12,23 +12,16 @@ from vgd_kernel.engine.scheduler import Scheduler
 
 
 class Activity:
-    """Counts what keeps a run busy, wakes those who wait for it to become idle.
+    """Counts the work that keeps a run busy, and wakes waiters when the run becomes idle.
 
     Attributes:
-        closed: Nothing is run any more.
-        begun: Number of tasks that were begun, sources left out.
+        closed: No more tasks are started.
+        begun: The number of tasks started so far, excluding source tasks.
     """
 
     def __init__(
         self, loop: asyncio.AbstractEventLoop, queue: Scheduler, folder: FolderUse | None = None
     ) -> None:
-        """Watch a queue and what is begun here.
-
-        Args:
-            loop: Where tasks run.
-            queue: The queue.
-            folder: The run's folder, in which tasks run.
-        """
         self._loop = loop
         self._queue = queue
         self._folder = folder
@@ -37,7 +30,7 @@ class Activity:
         self._waiters: list[asyncio.Future[None]] = []
         self.begun = 0
         self._tasks: dict[asyncio.Task[None], Hashable] = {}
-        self._working: dict[asyncio.Future[None], int] = {}  # those that are no sources, in order
+        self._working: dict[asyncio.Future[None], int] = {}  # non-source tasks, oldest first
 
     @property
     def idle(self) -> bool:
@@ -45,17 +38,17 @@ class Activity:
         return not self._busy and not self._queue.pending
 
     def begin(self) -> None:
-        """One more thing goes on."""
+        """Count one more unit of pending work."""
         self._busy += 1
 
     def end(self) -> None:
-        """One thing less goes on."""
+        """Count one unit of pending work as finished."""
         self._busy -= 1
         assert self._busy >= 0, "more ended than began"
         self.settle()
 
     def settle(self) -> None:
-        """Wake the waiters when nothing goes on any more."""
+        """Wake the waiters if the run is idle."""
         if self._waiters and self.idle:
             for waiter in self._waiters:
                 if not waiter.done():
@@ -63,7 +56,7 @@ class Activity:
             self._waiters.clear()
 
     async def wait_idle(self, timeout_s: float | None) -> bool:
-        """Wait until the run is idle; False when the time was over first."""
+        """Wait until the run is idle; return False on timeout."""
         try:
             async with asyncio.timeout(timeout_s):
                 while not self.idle:
@@ -75,7 +68,7 @@ class Activity:
         return True
 
     async def wait_settled(self, timeout_s: float | None) -> bool:
-        """Wait until nothing is queued or running, whatever is due; False when time was over."""
+        """Wait until nothing is queued or running, ignoring timers; return False on timeout."""
         try:
             async with asyncio.timeout(timeout_s):
                 while self._working or self._queue.pending:
@@ -90,17 +83,12 @@ class Activity:
     def spawn(
         self, work: Coroutine[Any, Any, None], *, owner: Hashable, source: bool = False
     ) -> asyncio.Task[None] | None:
-        """Run a coroutine that reports its own errors; a source does not keep the run busy.
-
-        After `cancel` nothing is run any more.
+        """Run a coroutine that reports its own errors; return None after `cancel`.
 
         Args:
             work: The coroutine.
-            owner: The node that it belongs to; its text names the task.
-            source: Goes on until the stop; does not keep the run busy.
-
-        Returns:
-            The task, None when nothing is run.
+            owner: The node that owns the task; its string form names the task.
+            source: The task runs until the run stops, and does not count as busy.
         """
         if self.closed:
             work.close()
@@ -122,7 +110,7 @@ class Activity:
         return task
 
     def promise(self) -> asyncio.Future[None]:
-        """Return a future that barriers wait for as they do for a task that begins now."""
+        """Return a future that barriers wait for as if it were a task started now."""
         future: asyncio.Future[None] = self._loop.create_future()
         self.begun += 1
         self._working[future] = self.begun
@@ -130,13 +118,13 @@ class Activity:
         return future
 
     def renew(self, task: asyncio.Task[None] | None) -> None:
-        """Count a task as begun now: it has taken on more work, which barriers must wait for."""
+        """Treat a task as started now, because it took on work that barriers must wait for."""
         if task is not None and self._working.pop(task, None) is not None:
             self.begun += 1
             self._working[task] = self.begun
 
     def working_owners(self) -> set[Hashable]:
-        """Return the owners of the tasks that run, sources left out."""
+        """Return the owners of the running tasks, excluding source tasks."""
         return {owner for task, owner in self._tasks.items() if task in self._working}
 
     def owners_of(self, tasks: Collection[Any]) -> set[Hashable]:
@@ -144,12 +132,12 @@ class Activity:
         return set(map(self._tasks.get, tasks))
 
     def working_since(self, begun: int) -> set[asyncio.Future[None]]:
-        """Return the tasks that run and were begun after so many others."""
+        """Return the running tasks that were started after the first ``begun`` tasks."""
         newest = reversed(self._working.items())
         return {task for task, _ in takewhile(lambda item: item[1] > begun, newest)}
 
     async def cancel(self, timeout_s: float) -> list[str]:
-        """Cancel all tasks for good; return the owners of those that did not end in time."""
+        """Cancel all tasks and refuse new ones; return the owners of those that timed out."""
         self.closed = True
         return await _cancel(dict(self._tasks), timeout_s)
 

@@ -1,25 +1,25 @@
-"""When is everything handled that came of some messages? Marks that pass the queue tell.
+"""Queue barriers, which detect when messages and everything they caused have been handled.
 
-The queue is first in, first out. So all that the handlers of one *generation* of messages send
-stands behind that generation, and two marks around it pass one hop at a time:
+The queue is FIFO, so everything that one *generation* of messages sends is queued behind that
+generation. Two markers around it advance one hop at a time:
 
-    front m1 m2 back …            the messages that are asked about, between their marks
-    … front' c1 c2 back'          what came of them: the front mark queues itself when handled,
-                                  the back mark when it finds something behind the front mark
+    front m1 m2 back …            the tracked messages, between their markers
+    … front' c1 c2 back'          their results: the front marker always requeues itself, and
+                                  the back marker does if anything is behind the front marker
 
-When the back mark finds nothing there, nothing is left. Only what comes between the marks is waited
-for: other messages, even such that go round in a circle for ever, stand outside of them. (What a
-task or a timer sends in the middle of a generation gets between them; it makes the answer late,
-never early.) Marks of others are no messages: two barriers would else wait for each other.
+The barrier completes when the back marker finds nothing there. Messages outside the markers are
+ignored, even if they loop forever. (A message that a task or timer sends in the middle of a
+generation lands between them, which delays completion but never makes it early.) Markers of other
+barriers do not count as messages, or two barriers would wait for each other.
 
-Asynchronous handlers that took one of these messages count while they run, and so does what is
-queued when the last of them ends. That cannot be told from other messages, so there a message that
-passed more hops than the run has nodes goes in a circle, and is not waited for. The handlers that
-began meanwhile may have got their results already, and are waited for in turn: for as many rounds
-as there are nodes among them, so that steady traffic does not keep a barrier open.
+Asynchronous handlers that took a tracked message are awaited, and so is whatever is queued when the
+last of them finishes. Those entries cannot be distinguished from unrelated ones, so a message that
+makes more hops than the run has nodes is assumed to loop and is ignored. Handlers started in the
+meantime may already have received results, and are awaited too, for at most one round per node
+among them, so that steady traffic cannot hold a barrier open.
 
-A barrier only observes that work has ended. Whether a source may be acknowledged is decided by
-`custody`, which knows of cancelled tasks, and of the messages that nodes hold (delay, join).
+A barrier only observes that work has finished. `custody` decides whether a source may be
+acknowledged, because it knows about canceled tasks and messages that nodes hold (delay, join).
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ LIMIT_S = 30.0
 """A barrier whose messages are still in the queue after this time, as in a loop, is abandoned."""
 
 MANY_HOPS = 10_000
-"""Fewer hops than this are slow nodes, and not a loop."""
+"""With fewer hops than this, a delay is attributed to slow nodes rather than a loop."""
 
 
 class AfterHandled(Protocol):
@@ -53,11 +53,11 @@ class AfterHandled(Protocol):
         *,
         limit_s: float = LIMIT_S,
     ) -> None:
-        """Call when messages, and all that came of them, are handled."""
+        """Call back once messages and everything they caused have been handled."""
 
 
 class _Barrier:
-    """One question; ``call`` is None when it is answered."""
+    """One barrier; ``call`` is None once it has completed or been abandoned."""
 
     __slots__ = ("begun", "call", "due_s", "first", "hops", "owners", "rounds", "steps", "tasks")
 
@@ -75,13 +75,13 @@ class Barriers:
     """The barriers of a run.
 
     Attributes:
-        passed: How many marks were taken from the queue; they are no messages.
+        passed: The number of markers taken from the queue, which do not count as messages.
     """
 
     def __init__(
         self, scheduler: Scheduler, activity: Activity, clock: Clock, count_nodes: Callable[[], int]
     ) -> None:
-        """Pass the queue of a scheduler; ``count_nodes`` says how many hops a path may have."""
+        """``count_nodes`` returns the number of nodes, which bounds the hops of a path."""
         self.passed = 0
         self._scheduler = scheduler
         self._activity = activity
@@ -99,11 +99,11 @@ class Barriers:
         *,
         limit_s: float = LIMIT_S,
     ) -> None:
-        """Call when messages, and all that came of them, are handled.
+        """Call back once messages and everything they caused have been handled.
 
         Args:
-            call: Called once, on the loop; never when the run stops or the barrier is abandoned.
-            send: Queues the messages, at once; all that is queued now is meant when absent.
+            call: Called once, on the loop; never if the run stops or the barrier is abandoned.
+            send: Queues the messages synchronously. Without it, the whole current queue is tracked.
             limit_s: How long messages are followed through the queue.
         """
         due_s = self._clock.now() + limit_s
@@ -118,7 +118,7 @@ class Barriers:
             self._backs.deliver(barrier)
 
     def _follow(self, call: Callable[[], None], due_s: float) -> _Barrier:
-        """Wait for what is queued now; no mark stands in front of it."""
+        """Track everything that is queued now, with no marker in front of it."""
         hops = 2 * self._count_nodes() + 1  # a node may queue a call to itself (`ctx.soon`)
         barrier = _Barrier(call, due_s, self._activity.begun, hops)
         self._backs.deliver(barrier)
@@ -153,7 +153,7 @@ class Barriers:
             _answer(call)
 
     def _has_followers(self, barrier: _Barrier) -> bool:
-        """Tell whether a message stands behind the front mark."""
+        """Return whether a message is queued behind the front marker."""
         for target, item in self._scheduler.newest():
             if item is barrier:
                 return False
@@ -162,7 +162,7 @@ class Barriers:
         raise AssertionError("the front mark stands behind the back mark that is handled")
 
     def _wait(self, barrier: _Barrier, call: Callable[[], None]) -> None:
-        """Wait until the tasks of a barrier have ended, and for what they queued or began."""
+        """Wait for a barrier's tasks, and then for the work that they queued or started."""
         left = len(barrier.tasks)
 
         def ended(task: asyncio.Future[None]) -> None:

@@ -1,4 +1,4 @@
-"""Where messages are held, on what condition, and what is held."""
+"""Breakpoints, their conditions, and the messages that they hold."""
 
 from __future__ import annotations
 
@@ -11,21 +11,20 @@ from vgd_kernel.model.hooks import ReceiveEvent, SendEvent
 from vgd_kernel.model.message import UNDEFINED, Message
 
 Place = tuple[str, int, str]
-"""Wire: source, port, target; input of a node: empty, 0, node."""
+"""``(source, port, target)`` for a wire, or ``("", 0, node)`` for a node's input."""
 
 
 @dataclass(frozen=True, slots=True)
 class Breakpoint:
-    """A place where messages are held.
+    """A wire or node input at which messages are held.
 
     Attributes:
-        id: Its number.
-        node: Id of the node before which messages are held.
-        source: For a wire: id of the node at its start; else empty.
-        port: For a wire: number of the output at its start.
-        condition: Expression over ``msg`` that must be true; empty: always.
-        language: Of the condition.
-        pause_all: The whole run stands still on a hit.
+        node: The ID of the node before which messages are held.
+        source: For a wire, the ID of the sending node; otherwise empty.
+        port: For a wire, the number of the sender's output.
+        condition: An expression over ``msg`` that must be true; empty matches every message.
+        language: The language of the condition.
+        pause_all: A hit pauses the whole run.
     """
 
     id: int
@@ -38,19 +37,16 @@ class Breakpoint:
 
     @property
     def place(self) -> Place:
-        """Where it is."""
         return (self.source, self.port, self.node)
 
 
 @dataclass(slots=True, eq=False)
 class Held:
-    """A message that is held.
+    """A message that a breakpoint is holding.
 
     Attributes:
-        id: Its number.
-        place: Where it is held.
-        time_s: Wall-clock time of the hit, seconds since 1970.
-        event: The message on its way; `Debugger.edit` changes it.
+        time_s: The time of the hit, in seconds since the epoch.
+        event: The hook event with the message; `Debugger.edit` modifies it.
     """
 
     id: int
@@ -61,20 +57,16 @@ class Held:
 
     @property
     def msg(self) -> Message:
-        """The message itself."""
         return self.event.msg
 
 
-# Conditions over messages, as a person writes them at a breakpoint: Python or JSONata.
-
-
 def compile_condition(text: str, language: Language) -> Callable[[Message], bool]:
-    """Return what tells whether a message is meant; one that cannot be judged is not.
+    """Compile a Python or JSONata condition; a message on which it raises does not match.
 
-    In Python ``msg.payload`` is ``msg["payload"]``, as it stands in function nodes.
+    In Python, ``msg.payload`` means ``msg["payload"]``, as in function nodes.
 
     Raises:
-        ExpressionError: The text does not parse, or names what is not there.
+        ExpressionError: The condition does not parse, or uses an undefined name.
     """
     if not text:
         return lambda msg: True

@@ -18,15 +18,14 @@ TAIL = 8
 
 
 class BurstEnd:
-    """Follows the end of one burst at a time, the one that was named last.
+    """Follows the end of the most recent burst.
 
     Attributes:
-        announce: Called before the last deliveries on each wire; False ends the following.
-        passed: How many marks were taken from the queue; they are not messages.
+        announce: Called before the last deliveries on each wire; returns False to stop following.
+        passed: The number of markers taken from the queue, which do not count as messages.
     """
 
     def __init__(self, scheduler: Scheduler) -> None:
-        """Follow nothing."""
         self._scheduler = scheduler
         self._burst: object | None = None
         self._front, self._back = self._at_front, self._at_back
@@ -39,7 +38,7 @@ class BurstEnd:
         return self._burst is not None
 
     def follow(self) -> None:
-        """Follow what is last in the queue when the current handler has returned."""
+        """Follow the entries that are last in the queue once the current handler returns."""
         self._burst = object()
         self._scheduler.queue_first(self._back, self._burst)
 

@@ -1,4 +1,4 @@
-"""Time as the engine sees it: the event loop's clock, or a virtual one in tests."""
+"""The engine's clock: the event loop's time, or virtual time in tests."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from collections.abc import Callable
 from typing import Any, Protocol
 
 FEW = 64
-"""Cancelled alarms that may wait for their time; nodes that start a timer anew make many."""
+"""Canceled alarms tolerated before a cleanup; nodes that keep restarting a timer create many."""
 
 
 class TimerHandle(Protocol):
-    """A call that a clock will make."""
+    """A scheduled call."""
 
     def cancel(self) -> None:
-        """Forget the call; harmless when it was made."""
+        """Cancel the call; does nothing if it has already run."""
 
 
 class Clock(Protocol):
-    """Two times and one alarm; all that a run knows of time."""
+    """A run's only source of time: monotonic time, wall-clock time and scheduled calls."""
 
     def now(self) -> float:
         """Return monotonic seconds."""
@@ -34,14 +34,14 @@ class Clock(Protocol):
         """Call on the loop when `now` reaches ``when_s``."""
 
     def call_each(self, first_s: float, call: Callable[[], float]) -> TimerHandle:
-        """Call when `now` reaches ``first_s``, and then whenever it reaches what the call returned.
+        """Call at ``first_s``, and then at each time that the call returns.
 
-        Much cheaper than to ask for each.
+        This is much cheaper than scheduling each call separately.
         """
 
 
 class _Alarm:
-    """A call that a `LoopClock` will make; ``call`` is None when it was made or cancelled."""
+    """A call scheduled on a `LoopClock`; ``call`` is None once it has run or been canceled."""
 
     __slots__ = ("_clock", "args", "call", "repeats")
 
@@ -67,12 +67,11 @@ class _Alarm:
 class LoopClock:
     """The clock of an event loop.
 
-    Its alarms stand in a heap of its own, and the loop has one timer, for the next of them: a
-    thousand intervals cost half of what they would as timers of the loop.
+    It keeps its alarms in a heap and sets one loop timer for the earliest. A thousand intervals
+    cost half as much as they would with a loop timer each.
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Take the time of a loop."""
         self.now: Callable[[], float] = loop.time
         self.time: Callable[[], float] = time.time
         self._loop = loop
@@ -84,9 +83,9 @@ class LoopClock:
         self._soon: list[Callable[[], object]] = []
 
     def call_soon(self, call: Callable[[], object]) -> None:
-        """Call when the alarms that ring just now are through, else when the loop turns.
+        """Call after the alarms that are firing now, or else in the next loop iteration.
 
-        A turn of the loop costs as much as a few messages.
+        One iteration of the loop costs as much as several messages.
         """
         if self._timer_at_s == -math.inf:
             self._soon.append(call)
@@ -94,7 +93,7 @@ class LoopClock:
             self._loop.call_soon(call)
 
     def call_at(self, when_s: float, call: Callable[..., Any], *args: Any) -> TimerHandle:
-        """Call on the loop when `now` reaches ``when_s``; at the same time in order."""
+        """Call on the loop when `now` reaches ``when_s``; ties run in scheduling order."""
         return self._set(when_s, _Alarm(self, call, args))
 
     def call_each(self, first_s: float, call: Callable[[], float]) -> TimerHandle:
@@ -114,7 +113,7 @@ class LoopClock:
         self._timer = self._loop.call_at(when_s, self._ring)
 
     def _ring(self) -> None:
-        """Make the calls that are due now; what they ask for meanwhile comes later."""
+        """Run the calls that are due; calls that they schedule run later."""
         alarms, order = self._alarms, self._order
         until_s = max(self.now(), self._timer_at_s)
         self._timer, self._timer_at_s = None, -math.inf
@@ -141,7 +140,7 @@ class LoopClock:
                 self._soon.pop(0)()
 
     def note_cancelled(self) -> None:
-        """Count an alarm that will not ring; drop those when they are more than the others."""
+        """Count a canceled alarm, and purge canceled alarms once they are the majority."""
         self._cancelled += 1
         if self._cancelled > FEW and 2 * self._cancelled > len(self._alarms):
             self._alarms[:] = [entry for entry in self._alarms if entry[2].call is not None]

@@ -1,7 +1,7 @@
-"""The end of a run's nodes, in bounded time.
+"""Closes a run's nodes within a time limit.
 
-Node-RED gives each node 15 seconds to close; here all of them together have `STOP_LIMIT_S`,
-so that a deployment moves at once. What does not end is named in the log and left behind.
+Node-RED gives each node 15 seconds to close. Here all nodes share `STOP_LIMIT_S`, so that a
+deployment can move quickly. Whatever does not finish in time is logged and abandoned.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ async def close_nodes(world: World) -> None:
 
 
 async def close_some(world: World, nodes: Collection[RunningNode]) -> None:
-    """Cancel the tasks of some nodes, then close these in their order."""
+    """Cancel the tasks of the given nodes, then close the nodes in order."""
     place = {node: number for number, node in enumerate(nodes)}
     closers = [closer for closer in world.closers if closer[0] in place]
     closers.sort(key=lambda closer: place[closer[0]])
@@ -36,9 +36,9 @@ async def close_some(world: World, nodes: Collection[RunningNode]) -> None:
 
 
 def _in_order(closers: list[tuple[RunningNode, Closer]]) -> list[tuple[RunningNode, Closer]]:
-    """Return the nodes as they stand, config nodes last (``Flow.stop`` of Node-RED).
+    """Order close handlers by node, config nodes last (as in Node-RED's ``Flow.stop``).
 
-    What one node registered is called in reverse order.
+    The handlers of one node run in reverse order of registration.
     """
     calls: dict[RunningNode, list[Closer]] = {}
     for node, call in closers:
@@ -84,7 +84,7 @@ async def _close(
 
 
 def _limited(call: Closer, watch: Watch) -> Awaitable[None] | None:
-    """Call, and be interrupted when the call does not return."""
+    """Call a close handler under the watchdog, which interrupts it if it does not return."""
     watch.begin(iter((call,)))
     try:
         return call()

@@ -1,9 +1,9 @@
-"""Templates of the hot path's functions, and closures made from them.
+"""Function templates for the hot path, and the closures built from them.
 
-A template is a nested function; its free names are cells that `with_cells` fills. Those of a
-port all declare the same free names, so that `become` can turn one into another while nodes
-hold it: a port is wired anew, and a hop pays nothing for that. Mind what a change here costs:
-`one_wire` is a hop, `forward` that of a node that only passes on.
+A template is a nested function whose free variables `with_cells` binds. All port templates declare
+the same free variables, so `become` can swap a function's code while nodes hold a reference to it.
+Rewiring a port therefore adds no cost per hop. Benchmark every change here: `one_wire` is the cost
+of a hop, and `forward` that of a pass-through node.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ def with_cells(template: FunctionType, **cells: CellType) -> Callable[[Any], Non
 
 
 def twin(sender: Callable[[Any], None]) -> Callable[[Any], None]:
-    """Return a function that does what a port's sender does now, whatever becomes of that."""
+    """Return a copy of a port's send function that later `become` calls do not affect."""
     function = cast(FunctionType, sender)
     return FunctionType(
         function.__code__, function.__globals__, None, function.__defaults__, function.__closure__
@@ -32,12 +32,9 @@ def twin(sender: Callable[[Any], None]) -> Callable[[Any], None]:
 
 
 def become(sender: Callable[[Any], None], template: FunctionType, *own: Any) -> None:
-    """Give a function that was made from one port template the code of another.
+    """Replace the code of a port's send function with that of another template.
 
-    Args:
-        sender: The function.
-        template: Where the code comes from.
-        own: Values of the parameters that the template has besides ``msg``.
+    ``own`` holds the values of the template's parameters after ``msg``.
     """
     function = cast(FunctionType, sender)
     function.__code__ = template.__code__

@@ -1,8 +1,8 @@
-"""Holding back the garbage collector: while a flow is made, from what stays, during bursts.
+"""Tunes the garbage collector for processes that run flows.
 
-What a stopped flow leaves is given back at once, by counts: nodes hold no cycles that their stop
-does not cut, but for what authors' code and some libraries tie. So a process that only runs flows
-may keep the collector away from all that a deployment made, and let it sweep once in a while.
+Reference counting frees a stopped flow immediately, because stopping a node breaks its cycles,
+except those created by user code and some libraries. A process that only runs flows can therefore
+freeze everything that a deployment creates, and run a full collection only occasionally.
 """
 
 from __future__ import annotations
@@ -13,28 +13,28 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
 YOUNG_OBJECTS = 20_000
-"""New containers that are worth a look. A burst makes millions that are no garbage, and looking at
-them takes as long as making them; so it waits until it is over and most of them are gone."""
+"""New containers that justify a collection. A burst creates millions of live ones, and scanning
+them takes as long as creating them, so collection waits until the burst is over."""
 
 MOST_YOUNG_OBJECTS = 3_000_000
-"""New containers at which one waits no longer: some 600 MB, which take 0.2 s to look through."""
+"""New containers that force a collection: about 600 MB, which takes 0.2 s to scan."""
 
 LOOK_S = 0.25
-"""Between two looks at their number, which cost 60 ns."""
+"""The interval between checks of that count, which cost 60 ns each."""
 
 SHORT_QUEUE = 100
-"""Messages that may wait while garbage is collected: their containers do not matter."""
+"""The longest queue at which garbage is still collected; so few messages add little work."""
 
 FULL_EACH = 10
-"""Every tenth collection looks at what is older, too; Python's own number."""
+"""Every tenth collection includes older generations, as in Python's default."""
 
 SWEEP_EACH = 4
-"""Flows that are replaced until the collector walks all: 0.6 s with 25,000 nodes."""
+"""Flow replacements until frozen objects are collected too: 0.6 s with 25,000 nodes."""
 
 
 @contextmanager
 def without_collector() -> Iterator[None]:
-    """Hold back the garbage collector: it would walk a growing flow again and again, in vain."""
+    """Pause the garbage collector, which would repeatedly scan a growing flow for nothing."""
     was_enabled = gc.isenabled()
     gc.disable()
     try:
@@ -45,9 +45,9 @@ def without_collector() -> Iterator[None]:
 
 
 def give_back() -> None:
-    """Give freed memory back to the system, where the C library can (glibc).
+    """Return freed memory to the operating system, where the C library supports it (glibc).
 
-    After 25,000 nodes were read and started that is 10 MB; it takes a few milliseconds.
+    After starting 25,000 nodes this frees 10 MB and takes a few milliseconds.
     """
     import ctypes  # only a process that serves needs it
 
@@ -56,14 +56,13 @@ def give_back() -> None:
 
 
 class SparedCollector:
-    """The collector of a process that only runs flows; there is one of each.
+    """Controls garbage collection in a process that only runs flows.
 
-    What stays there for long is looked at no more (a full collection takes tens of milliseconds
-    with 5,000 nodes), and at new things when the queue is short, or when there are very many.
+    Long-lived objects are frozen (a full collection takes tens of milliseconds with 5,000 nodes).
+    New objects are collected when the queue is short, or when there are very many.
     """
 
     def __init__(self) -> None:
-        """Leave the collector as it is."""
         self._replaced = 0
         self._spared = False
         self._sweeps = False
@@ -73,10 +72,9 @@ class SparedCollector:
         self._timer: asyncio.TimerHandle | None = None
 
     def begin(self, waiting: Callable[[], int]) -> None:
-        """Spare what is there now, and look for garbage on the running loop until `end`.
+        """Freeze existing objects, and collect periodically on the running loop until `end`.
 
-        Args:
-            waiting: Tells how many messages wait in the flows.
+        ``waiting`` returns the number of queued messages.
         """
         self._waiting = waiting
         self.spare()
@@ -84,13 +82,13 @@ class SparedCollector:
         self._ring()
 
     def spare(self) -> None:
-        """Keep the collector away from what is there now; after the flows were started."""
+        """Exclude existing objects from collection; call this after the flows have started."""
         self._spared = True
         gc.freeze()
         gc.set_threshold(MOST_YOUNG_OBJECTS, 10, 10)
 
     def end(self) -> None:
-        """Look for garbage no more."""
+        """Stop collecting periodically."""
         if self._timer is not None:
             self._timer.cancel()
 
@@ -99,11 +97,11 @@ class SparedCollector:
         self._timer = asyncio.get_running_loop().call_later(LOOK_S, self._ring)
 
     def note_large(self) -> None:
-        """Take note that something large comes and goes; its memory is given back soon."""
+        """Record a large temporary allocation, so that memory is trimmed soon."""
         self._large = True
 
     def look(self) -> None:
-        """Collect, and give memory back, when it is worth it and disturbs nobody."""
+        """Collect and trim memory if that is worthwhile and the queue is short."""
         many = gc.get_count()[0] > YOUNG_OBJECTS
         if not (many or self._large or self._sweeps) or self._waiting() > SHORT_QUEUE:
             return
@@ -120,11 +118,9 @@ class SparedCollector:
             give_back()
 
     def spare_deployed(self, stopped: int, running: int) -> None:
-        """Keep it away from what a deployment made as well; sweep soon when much was replaced.
+        """Freeze a deployment's objects; schedule a full sweep once many nodes were replaced.
 
-        Args:
-            stopped: How many nodes the deployment stopped.
-            running: How many run now.
+        ``stopped`` and ``running`` are numbers of nodes.
         """
         if not self._spared:
             return
@@ -136,4 +132,3 @@ class SparedCollector:
 
 
 collector = SparedCollector()
-"""Of this process."""

@@ -1,7 +1,7 @@
-"""The store ``replicated`` of a run; see `vgd_kernel.model.replicated`.
+"""The ``replicated`` context store; see `vgd_kernel.model.replicated`.
 
-One save is under way at a time. What is set meanwhile goes into the next one together, so a commit
-costs a flow its latency, not its rate.
+One save runs at a time. Values set in the meantime are batched into the next save, so commits add
+latency without limiting throughput.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ Place = tuple[ScopeId, Any]
 """Scope and top-level key."""
 
 Save = Callable[[Iterable[Place]], Awaitable[dict[Place, str]]]
-"""Returns when values are committed, with the reason for each that cannot be saved."""
+"""Returns once the values are committed, with the reason for each that cannot be saved."""
 
 
 class _Round:
-    """The values of one save, and what came of it."""
+    """The values of one save, and its outcome."""
 
     def __init__(self) -> None:
         self.places: dict[Place, None] = {}
@@ -42,7 +42,7 @@ class _Round:
 
 
 class _Commit:
-    """Can be awaited, but need not be."""
+    """An awaitable that may be ignored without a warning."""
 
     def __init__(self, wait: Callable[[], Awaitable[None]]) -> None:
         self._wait = wait
@@ -52,16 +52,15 @@ class _Commit:
 
 
 class CommittedStore(NamedStore):
-    """A store that begins to save each value when it is set.
+    """A store that starts saving each value as soon as it is set.
 
     Attributes:
-        save: Set by what keeps the state of the run; else the backend saves, or nobody.
+        save: Replaced by the run's `StateKeeper`. By default the backend saves, if there is one.
     """
 
     __slots__ = ("_has_warned", "_next", "_saving", "_warn", "save")
 
     def __init__(self, backend: ContextBackend | None, warn: Callable[[str], None]) -> None:
-        """Start with what the backend keeps."""
         super().__init__(REPLICATED, backend)
         self.save: Save = self._save_by_backend
         self._warn = warn
@@ -70,12 +69,12 @@ class CommittedStore(NamedStore):
         self._saving: asyncio.Task[None] | None = None
 
     def set(self, scope: ScopeId, path: str, value: Any) -> None:
-        """Set the value, and have it saved."""
+        """Set the value and schedule a save."""
         super().set(scope, path, value)
         self.commit(scope, path)
 
     def commit(self, scope: ScopeId, path: str) -> Awaitable[None]:
-        """Return what ends when the value, as it is now or later, is committed."""
+        """Return an awaitable that completes when this or a newer value is committed."""
         return self._enlist((scope, paths.parse(path)[0]))
 
     @property
@@ -84,7 +83,7 @@ class CommittedStore(NamedStore):
         return True
 
     def changed(self, scope: ScopeId, key: Any) -> None:
-        """Have a value saved that was changed without `set`."""
+        """Schedule a save of a value that was modified without `set`."""
         super().changed(scope, key)
         self._enlist((scope, key))
 
@@ -95,7 +94,7 @@ class CommittedStore(NamedStore):
         return _Commit(partial(self._next.wait, place))
 
     def close(self) -> None:
-        """Wait for no commit any more: the run has stopped."""
+        """Cancel the pending save, because the run has stopped."""
         if self._saving is not None:
             self._saving.cancel()
 

@@ -1,4 +1,4 @@
-"""What the nodes of a run have in common: shared things, questions, streams, work to give up."""
+"""State that a run's nodes share: objects, endpoints, streams, cancellation and approvals."""
 
 from __future__ import annotations
 
@@ -28,33 +28,33 @@ from vgd_kernel.model.pieces import Follower, Piece, Pieces
 from vgd_kernel.model.platform_context import platform
 
 BACKLOG = 8
-"""Messages for each place that a node holds before sources wait: it never runs dry meanwhile."""
+"""Messages per concurrency slot that a node buffers before sources wait, so it never starves."""
 
 _KEY = f"{LASTING}question:"
-"""Before the id of a question, in the state; the value has its fields, and later ``answer``."""
+"""The prefix of a question's key in the node state. The value has its fields, and later ``answer``.
+"""
 
 
 class Offer(NamedTuple):
-    """A question that a node answers, and whether that changes nothing."""
+    """An endpoint that a node publishes; ``reads`` marks it as read-only."""
 
     answer: Callable[..., Any]
     reads: bool
 
 
 class Commons:
-    """One for each run. All calls on its loop.
+    """The state that the nodes of one run share. Use it only on the run's loop.
 
     Attributes:
-        shared: Id of a node to what it shares.
-        offers: Id of a node to its questions by name.
-        left_out: Id of each node that did not start to the reasons; the starter keeps it.
-        readiness: Which of the nodes that did start do not work.
-        people: Id of a node to what it has asked people.
-        keeper: Keeps the states of the run; None when nothing does.
+        shared: The object that each node shares, by node ID.
+        offers: Each node's endpoints by name, by node ID.
+        left_out: The problems of each node that did not start; maintained by `Starter`.
+        readiness: The health of the nodes that did start.
+        people: Each node's pending questions to users, by node ID.
+        keeper: Persists the run's state; None if it is not persisted.
     """
 
     def __init__(self) -> None:
-        """Begin with nothing."""
         self.shared: dict[str, object] = {}
         self.offers: dict[str, dict[str, Offer]] = {}
         self.left_out: Mapping[str, tuple[Problem, ...]] = {}
@@ -66,10 +66,10 @@ class Commons:
         self._given_up: set[asyncio.Task[Any]] = set()
 
     def offered(self, node: str, name: str) -> Offer:
-        """Return a question of a node.
+        """Return a node's endpoint.
 
         Raises:
-            FlowError: The node does not run, or has no such question.
+            FlowError: The node is not running, or has no such endpoint.
         """
         offers = self.offers.get(node, {})
         if name not in offers:
@@ -82,19 +82,19 @@ class Commons:
         return offers[name]
 
     def open_questions(self) -> list[Question]:
-        """Return what all nodes wait for, oldest first."""
+        """Return the pending questions of all nodes, oldest first."""
         questions = [question for node in self.people.values() for question in node.open()]
         return sorted(questions, key=lambda question: question.asked_s)
 
     async def answer_question(self, id: str, answer: Any) -> None:
-        """Hand an answer to the node that has the question."""
+        """Pass an answer to the node that asked the question."""
         node = next((node for node in self.people.values() if id in node), None)
         if node is None:
             raise UnknownQuestionError(id)
         await node.answer(id, answer)
 
     def follow(self, msgid: str, follower: Follower) -> Callable[[], None]:
-        """Hear the streams that are written for a message; return what ends that."""
+        """Subscribe to the streams written for a message; return an unsubscribe function."""
         followers = self._followers.setdefault(msgid, [])
         followers.append(follower)
 
@@ -107,11 +107,11 @@ class Commons:
         return forget
 
     def followers(self, msgid: str) -> tuple[Follower, ...]:
-        """Return who follows a message now."""
+        """Return the current subscribers of a message."""
         return tuple(self._followers.get(msgid, ()))
 
     def cancel(self, msgid: str) -> bool:
-        """End the `cancellable` blocks and the questions of a message; tell if there were any."""
+        """Cancel a message's `cancellable` blocks and questions; return whether it had any."""
         was_asked = [node.cancel(msgid) for node in self.people.values()]
         tasks = self._working.get(msgid, set())
         for task in tasks - self._given_up:
@@ -121,7 +121,7 @@ class Commons:
 
     @contextlib.contextmanager
     def cancellable(self, msgid: str) -> Iterator[None]:
-        """Run a block of the present task that `cancel` ends quietly; a stop still cancels it."""
+        """Run a block that `cancel` exits without an error; other cancellations propagate."""
         task = asyncio.current_task()
         assert task is not None, "handlers that wait run in tasks"
         tasks = self._working.setdefault(msgid, set())
@@ -139,13 +139,12 @@ class Commons:
 
 
 class Cooperating:
-    """Implements `vgd_kernel.model.cooperation.Cooperation` for a context that has `commons`."""
+    """Implements `vgd_kernel.model.cooperation.Cooperation` on top of `shared_state`."""
 
     __slots__ = ()
 
     @property
     def commons(self) -> Commons:
-        """What the nodes of the run have in common."""
         raise NotImplementedError
 
     @property
@@ -155,37 +154,37 @@ class Cooperating:
     def parallel(
         self, work: Callable[[Message], Awaitable[Any]], *, at_once: int, in_order: bool = True
     ) -> Callable[[Message], Awaitable[None]]:
-        """Return a handler that works on several messages side by side."""
+        """Return a handler that processes several messages concurrently."""
         return Parallel(self._ctx, self.commons, work, at_once=at_once, in_order=in_order).receive
 
     def cancel(self, msgid: str) -> bool:
-        """Give up a message wherever it is worked on."""
+        """Cancel the processing of a message in all nodes."""
         return self.commons.cancel(msgid)
 
     def places(self, size: int) -> Gate:
-        """Return a new limit."""
+        """Return a new concurrency limit."""
         return Gate(self._ctx, size)
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
-        """Begin the answer to a message as a stream."""
+        """Start streaming the response to a message."""
         ctx, commons, msgid = self._ctx, self.commons, str(msg.get("_msgid", ""))
         port = ctx.send if send else None
         return Pieces(ctx.new_id(), msg, port, lambda: commons.followers(msgid))
 
     def follow(self, msgid: str, follower: Follower) -> Callable[[], None]:
-        """Hear the streams that are written for a message."""
+        """Subscribe to the streams written for a message."""
         return self.commons.follow(msgid, follower)
 
     def share(self, thing: object) -> None:
-        """Let other nodes use something until this node stops."""
+        """Share an object with other nodes until this node stops."""
         self._keep_until_stop(self.commons.shared, thing)
 
     def shared(self, node: str) -> Any:
-        """Return what a node shares now."""
+        """Return the object that a node currently shares."""
         return self.commons.shared.get(node)
 
     def offer(self, name: str, answer: Callable[..., Any], *, reads: bool = False) -> None:
-        """Answer a question of people until this node stops."""
+        """Publish an endpoint until this node stops."""
         offers = self.commons.offers
         if self._ctx.id not in offers:
             self._keep_until_stop(offers, {})
@@ -194,13 +193,13 @@ class Cooperating:
     def people(
         self, go_on: GoOn, *, on_change: Callable[[int], None] | None = None
     ) -> OpenQuestions:
-        """Return what asks people for this node."""
+        """Return the object through which this node asks users questions."""
         questions = OpenQuestions(self._ctx, self.commons, go_on, on_change)
         self._keep_until_stop(self.commons.people, questions)
         return questions
 
     def open_questions(self) -> list[Question]:
-        """Return what all nodes of the run wait for."""
+        """Return the pending questions of all nodes in the run."""
         return self.commons.open_questions()
 
     async def answer_question(self, id: str, answer: Any) -> None:
@@ -208,7 +207,7 @@ class Cooperating:
         await self.commons.answer_question(id, answer)
 
     async def persist(self, *keys: str) -> None:
-        """Keep keys of the node's state now."""
+        """Save the given keys of the node's state now."""
         if self.commons.keeper is not None:
             await self.commons.keeper.flush_state(self._ctx.id, keys)
 
@@ -238,14 +237,10 @@ class Cooperating:
         self._ctx.on_close(forget)
 
 
-# Work on several messages at once: limits, order, and giving one of them up.
-
-
 class Gate:
-    """Implements `vgd_kernel.model.cooperation.Places`."""
+    """A semaphore that can be paused; implements `vgd_kernel.model.cooperation.Places`."""
 
     def __init__(self, ctx: Context, size: int) -> None:
-        """Take the context of the node that owns it, for its clock."""
         self._ctx = ctx
         self._places = asyncio.Semaphore(max(1, size))
         self._open = asyncio.Event()
@@ -253,7 +248,7 @@ class Gate:
         self._pause: tuple[float, Timer] | None = None
 
     def pause(self, delay_s: float) -> None:
-        """Let nobody in for so long; of two pauses the later end counts."""
+        """Block entry for a time; of overlapping pauses, the later deadline wins."""
         until_s = self._ctx.now() + delay_s
         if self._pause is not None:
             if self._pause[0] >= until_s:
@@ -263,7 +258,7 @@ class Gate:
         self._pause = until_s, self._ctx.after(delay_s, self._open.set)
 
     async def __aenter__(self) -> None:
-        """Wait for a place, and for the end of a pause."""
+        """Wait for a free slot and for any pause to end."""
         await self._places.acquire()
         try:
             await self._open.wait()
@@ -272,12 +267,11 @@ class Gate:
             raise
 
     async def __aexit__(self, *ended: object) -> None:
-        """Give the place back."""
         self._places.release()
 
 
 class Parallel:
-    """The handler of a node that works on several messages; each has a task of the engine."""
+    """A handler that processes several messages concurrently, each in an engine task."""
 
     def __init__(
         self,
@@ -299,7 +293,7 @@ class Parallel:
         self._release: Callable[[], None] | None = None
 
     async def receive(self, msg: Message) -> None:
-        """Work on a message when there is a place, and send the result when it is its turn."""
+        """Process a message once a slot is free, and send the result in its turn."""
         turn = self._enter()
         try:
             with self._commons.cancellable(str(msg.get("_msgid", ""))):
@@ -332,9 +326,6 @@ class Parallel:
             release()
 
 
-# The open questions of one node; see `vgd_kernel.model.people`.
-
-
 def to_record(question: Question) -> dict[str, Any]:
     """Return the fields of a question by name."""
     record = {each.name: getattr(question, each.name) for each in fields(Question)}
@@ -344,18 +335,18 @@ def to_record(question: Question) -> dict[str, Any]:
 
 
 class OpenQuestions:
-    """Implements `vgd_kernel.model.people.People`.
+    """One node's pending questions to users; implements `vgd_kernel.model.people.People`.
 
     Attributes:
-        go_on: What the node does with an answer.
-        divert: Set by a graph whose step the node is; tells whether it has taken a question.
-        on_cancel: Hears of each question that is closed because its message was given up.
+        go_on: The node's handler for an answer.
+        divert: Set by a graph that runs the node as a step; returns whether it took the question.
+        on_cancel: Called with each question that is closed because its message was canceled.
     """
 
     def __init__(
         self, ctx: Context, commons: Commons, go_on: GoOn, on_change: Callable[[int], None] | None
     ) -> None:
-        """Take up what the state has: open questions wait on, answered ones go on."""
+        """Restore saved questions: unanswered ones stay open, and answered ones are resumed."""
         self.go_on = go_on
         self.divert: Callable[[Question], bool] | None = None
         self.on_cancel: Callable[[Question], None] | None = None
@@ -376,7 +367,6 @@ class OpenQuestions:
             self._changed()
 
     def __contains__(self, id: object) -> bool:
-        """Tell whether a question is open here."""
         return isinstance(id, str) and id in self._open
 
     def open(self) -> list[Question]:
@@ -392,7 +382,7 @@ class OpenQuestions:
         details: Any = None,
         held: Any = None,
     ) -> None:
-        """Open a question, and return when it is kept."""
+        """Open a question, and return once it is saved."""
         if not is_plain(held):
             raise FlowError(
                 f"The data attached to the question {text!r:.80} cannot be stored. Use only "
@@ -405,7 +395,7 @@ class OpenQuestions:
             await self.put(question)
 
     async def put(self, question: Question) -> None:
-        """Open a question that is made already."""
+        """Open an existing `Question`."""
         if len(self._open) >= MOST_OPEN:
             raise FlowError(
                 f"The limit of {MOST_OPEN:,} pending questions has been reached. Answer some, or "
@@ -415,14 +405,14 @@ class OpenQuestions:
         self._ctx.state[_KEY + question.id] = clone_value(record)
         try:
             await self._ctx.persist(_KEY + question.id)
-        finally:  # what people see is kept; what is kept is seen, even if this is cancelled
+        finally:  # show it only after saving, and even if this is canceled
             self._open[question.id] = question
             self._changed()
         for follower in self._commons.followers(str(question.msg.get("_msgid", ""))):
             follower(Piece(question.id, 0, QUESTION), question.to_json())
 
     def _lasting(self, msg: Message) -> Message:
-        """Return the plain data of a message; the log names what a restart would lose."""
+        """Return the serializable part of a message, and log what a restart would lose."""
         names = [name for name in msg if name not in SHARED_KEYS]
         plain = {name: msg[name] for name in names if is_plain(msg[name])}
         if lost := [f"msg.{name}" for name in names if name not in plain]:
@@ -434,10 +424,10 @@ class OpenQuestions:
         return plain
 
     async def answer(self, id: str, answer: Any) -> None:
-        """Keep the answer to an open question, and let the node go on.
+        """Save the answer to an open question, and resume the node.
 
         Raises:
-            FlowError: The question does not take this answer; it stays open.
+            FlowError: The answer is invalid; the question stays open.
         """
         accepted = self._open[id].accept(answer)
         question = self._open.pop(id)
@@ -462,7 +452,7 @@ class OpenQuestions:
             await self._drop(id)
 
     def cancel(self, msgid: str) -> bool:
-        """Close the questions about a message; tell whether there were any."""
+        """Close the questions about a message; return whether there were any."""
         questions = [each for each in self._open.values() if each.msg.get("_msgid") == msgid]
         for question in questions:
             del self._open[question.id]
@@ -478,7 +468,7 @@ class OpenQuestions:
         await self._ctx.persist(_KEY + id)
 
     def count_in_graph(self, count: int) -> None:
-        """Take note of how many of the node's questions its graph holds."""
+        """Set the number of this node's questions that its graph holds."""
         if count != self._in_graph:
             self._in_graph = count
             self._changed()
@@ -489,7 +479,7 @@ class OpenQuestions:
 
 
 def _shown(value: Any, depth: int = 0) -> Any:
-    """Return a value as JSON data; what is none, or lies deeper than anybody reads, as text."""
+    """Return a value as JSON data; unsupported and deeply nested values become strings."""
     if value is None or isinstance(value, (str, bool, int)):
         return value
     if isinstance(value, float) and value - value == 0:

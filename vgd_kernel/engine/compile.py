@@ -1,6 +1,6 @@
-"""From a document to a plan: which nodes run, with what config, wired to which others.
+"""Compiles a flow document into a plan: the nodes to run, their configs and their wires.
 
-Pure: nothing is started. What is wrong is left out of the plan and reported.
+Compilation is pure and starts nothing. Invalid nodes are left out of the plan and reported.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ class NodePlan:
     """One node that will run.
 
     Attributes:
-        entry: Its entry, with environment values substituted.
-        config: Its parsed config; None for what the engine runs itself (subflow instances).
-        wires: Per output port the ids of the nodes that it is wired to; all of them run.
-        dead_ends: Like ``wires``, for the nodes that were left out of the plan because of an error;
-            empty if it is wired to none.
+        entry: Its entry, with environment variables substituted.
+        config: Its parsed config; None for nodes that the engine runs itself (subflow instances).
+        wires: For each output port, the IDs of the connected nodes that are in the plan.
+        dead_ends: Like ``wires``, for connected nodes that were left out because of an error; empty
+            if there are none.
     """
 
     entry: Entry
@@ -45,47 +45,44 @@ class NodePlan:
 
     @property
     def id(self) -> str:
-        """Id of the node."""
         return str(self.entry["id"])
 
     @property
     def type(self) -> str:
-        """Type of the node."""
         return str(self.entry["type"])
 
     @property
     def builtin_type(self) -> str:
-        """Plain name of its type if that is built in, else empty."""
+        """The unqualified type name if the type is built in; otherwise empty."""
         return builtin_type(self.config)
 
     @property
     def name(self) -> str:
-        """Name of the node, may be empty."""
         return str(self.entry.get("name") or "")
 
     @property
     def container(self) -> str:
-        """Id of the tab or subflow instance that it stands in; empty for global config nodes."""
+        """The ID of its tab or subflow instance; empty for global config nodes."""
         return str(self.entry.get("z") or "")
 
     @property
     def group(self) -> str:
-        """Id of the innermost group around it, may be empty."""
+        """The ID of its innermost group, or an empty string."""
         return str(self.entry.get("g") or "")
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What a run does.
+    """A compiled flow document.
 
     Attributes:
-        nodes: Id to node, in the order of their start.
-        flow: The expanded document.
-        environment: Environment values of its nodes.
-        problems: What was left out, and why.
-        findings: Those of the problems that are of the configs of single nodes, by node.
-        document: What it was made of.
-        has_guests: Some of its nodes are community nodes.
+        nodes: The nodes by ID, in start order.
+        flow: The document with subflows expanded.
+        environment: The environment variables of its nodes.
+        problems: All problems, including the reasons why nodes were left out.
+        findings: The problems in the configs of individual nodes, by node ID.
+        document: The source document.
+        has_guests: The plan includes community nodes.
     """
 
     nodes: dict[str, NodePlan]
@@ -109,10 +106,10 @@ def compile_flow(
     Args:
         document: The flow.
         registry: The node types.
-        process_environment: The outermost level of the environment.
-        kept: A plan whose configs are good still, but for those of ``stopped`` nodes whose entries
-            are other objects than they were.
-        stopped: Ids of nodes of the kept plan.
+        process_environment: The outermost scope of environment variables.
+        kept: An earlier plan whose configs are reused, except for ``stopped`` nodes whose entry is
+            a different object now.
+        stopped: IDs of nodes in the earlier plan.
     """
     flow = cut_graphs(expand(document), registry)
     environment = Environment(flow, process_environment)
@@ -154,7 +151,7 @@ def compile_flow(
 def _is_good(
     kept: Plan, id: str, entry: Entry, registry: Registry, stopped: Container[str]
 ) -> bool:
-    """Tell whether a node's config is what a kept plan has: it goes on, or says what it said."""
+    """Return whether an earlier config can be reused: its node keeps running or is unchanged."""
     before = kept.nodes.get(id)
     if before is None or id not in stopped:
         return before is not None
@@ -162,9 +159,9 @@ def _is_good(
 
 
 def is_stale(plan: Plan, id: str, registry: Registry) -> bool:
-    """Tell whether the config of a node has to be made anew when it starts again.
+    """Return whether a node's config must be parsed again when the node restarts.
 
-    Values of the environment may be in it, and its type may be another class now.
+    It may contain environment variables, or its type may now be a different class.
     """
     node = plan.nodes[id]
     if node.entry is not plan.flow.nodes[id]:
@@ -179,20 +176,20 @@ def patch_plan(
     stopped: set[str],
     registry: Registry,
 ) -> Plan | None:
-    """Return the plan of a document in which only single nodes differ from that of another.
+    """Update a plan for a document in which only individual nodes changed.
 
-    Costs what changed, not what is there.
+    The cost is proportional to the change, not to the size of the flow.
 
     Args:
-        kept: The plan of the other document.
-        document: The flow; it has the same ids.
-        edited: Ids of the entries that differ.
-        stopped: Ids of nodes of the kept plan whose config is not good any more.
+        kept: The plan of the previous document.
+        document: The new document, which has the same IDs.
+        edited: IDs of the entries that differ.
+        stopped: IDs of nodes whose previous config is no longer valid.
         registry: The node types.
 
     Returns:
-        None when more than single nodes differ: tabs, groups, subflows, links, config nodes, or
-        which nodes run at all; and for a flow with drawn graphs.
+        None if tabs, groups, subflows, links, config nodes or the set of running nodes changed, or
+        if the flow has drawn graphs.
     """
     entries = {id: document.entry(id) for id in edited}
     if kept.flow.graphs or not all(_is_single(kept, entry, registry) for entry in entries.values()):
@@ -229,7 +226,7 @@ def patch_plan(
 
 
 def _is_single(plan: Plan, entry: Mapping[str, Any], registry: Registry) -> bool:
-    """Tell whether an entry is a node that stands for itself, before and now."""
+    """Return whether an entry is an ordinary node whose type, tab and group are unchanged."""
     before = plan.flow.nodes.get(entry["id"])
     if before is None or any(before.get(key) != entry.get(key) for key in ("type", "z", "g")):
         return False
@@ -246,7 +243,7 @@ def _configured(
     configs: Configs,
     problems: list[Problem],
 ) -> tuple[Entry, Node | None] | None:
-    """Return an entry with environment values and its config; None, and why, when it is bad."""
+    """Return an entry with variables substituted and its config; None after adding a problem."""
     if entry["type"].startswith(SUBFLOW_PREFIX) or entry["type"] == STATUS_TYPE:
         return entry, None
     cls = registry.get(entry["type"])
@@ -265,7 +262,7 @@ def _configured(
 
 
 def _missing_targets(entries: Iterable[Mapping[str, Any]], ids: Container[str]) -> list[Problem]:
-    """Return a finding for each wire that leads to no node."""
+    """Return a problem for each wire whose target does not exist."""
     return [
         missing_target(entry, port, target)
         for entry in entries
@@ -287,7 +284,7 @@ def _planned(
 def _wires(
     entry: Entry, config: Node | None, running: Container[str]
 ) -> tuple[tuple[str, ...], ...]:
-    """Return the wires to nodes that run; a port for each that the type or the entry has."""
+    """Return the wires to running nodes, for each port that the type or the entry has."""
     count = 1 if config is None else config.spec.count_outputs(entry)
     wires: Any = entry.get("wires")
     ports: list[tuple[str, ...]] = [
@@ -330,33 +327,24 @@ def _is_config(plan: NodePlan) -> bool:
     return plan.config is not None and plan.config.spec.config
 
 
-# Configs read from entries: each once, and one object for all nodes that say the same.
-#
-# Reading a config is what costs most when a flow starts (30 us), and the config is the largest part
-# of a node (1.5 KB). Configs are frozen and hold nothing of the document (no id, no place, no
-# wires), so equal ones are one; and what was read for a document is good for the next one, where
-# the entry is the same object.
-
-
 class Configs:
-    """Reads the configs of one plan."""
+    """Parses the configs of one plan, and shares one object among nodes with equal settings.
+
+    Parsing is the largest cost of starting a node (30 us), and the config is its largest part (1.5
+    KB). Configs are frozen and hold no ID, position or wires, so they can be shared, and reused for
+    the next document where the entry is the same object.
+    """
 
     def __init__(self) -> None:
-        """Start without any."""
         self._read: dict[tuple[type[Node], bytes], Node] = {}
 
     def read(self, cls: type[Node], entry: Mapping[str, Any], problems: list[Problem]) -> Node:
-        """Return the config that runs.
-
-        Args:
-            cls: Type of the node.
-            entry: With environment values substituted.
-            problems: Gets what an author should mend.
+        """Return the config for an entry whose variables are substituted, adding to ``problems``.
 
         Raises:
-            NodeConfigError: Nothing can run with it; the reasons are among the problems.
+            NodeConfigError: The node cannot run; the reasons are in ``problems``.
         """
-        key = None if cls.spec.config else _key(cls, entry)  # users tell config nodes apart
+        key = None if cls.spec.config else _key(cls, entry)  # config nodes have an identity
         found = None if key is None else self._read.get(key)
         if found is not None:
             return found
@@ -374,7 +362,7 @@ class Configs:
 
 
 def _key(cls: type[Node], entry: Mapping[str, Any]) -> tuple[type[Node], bytes] | None:
-    """Return what two entries with one config have in common; None: the entry is no plain data."""
+    """Return the cache key of an entry's config; None if the entry is not plain data."""
     data = {name: value for name, value in entry.items() if name not in DOCUMENT_FIELDS}
     try:
         return cls, msgspec.msgpack.encode(data)  # as in JSON, but 1, 1.0 and true are different

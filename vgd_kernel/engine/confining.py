@@ -9,7 +9,7 @@ from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy
 
 
 def asked_policy(plan: Plan, platform: Policy = TRUSTED) -> Policy:
-    """Return the platform's policy, made stricter by what a flow asks for all of its nodes."""
+    """Return the platform's policy, restricted by sandbox nodes that cover the whole flow."""
     policy = platform
     for node in plan.nodes.values():
         if node.builtin_type == SANDBOX_TYPE:

@@ -1,8 +1,8 @@
-"""Context stores: values of a node, of a flow and of the run that survive messages.
+"""Context stores: node, flow and global values that persist between messages.
 
-A `NamedStore` holds the values of all scopes under one store name; a `ScopeStore` is one scope
-through all named stores, as a node sees it. Values are handed out and taken by reference, as in
-Node-RED. Source: Node-RED, ``runtime/lib/nodes/context``.
+A `NamedStore` holds all scopes of one store. A `ScopeStore` is a node's view of one scope across
+all named stores. Values are passed by reference, as in Node-RED. Source: Node-RED,
+``runtime/lib/nodes/context``.
 """
 
 from __future__ import annotations
@@ -24,33 +24,32 @@ _PARENT = "$parent."
 _NOTHING: Mapping[str, Any] = MappingProxyType({})
 
 _parsed = lru_cache(maxsize=4096)(paths.parse)
-"""Code of authors gives paths as text again and again."""
+"""Cached, because user code passes the same path strings repeatedly."""
 
 
 class Borrower(Protocol):
-    """Has values of a store in another process; see `vgd_kernel.engine.loans`."""
+    """Holds values of a store in another process; see `vgd_kernel.engine.loans`."""
 
     def fetch(self, store: NamedStore, scope: ScopeId, key: Any, *, to_change: bool) -> None:
-        """Give back a top-level key, which is about to be used."""
+        """Return a top-level key to the store, which is about to use it."""
 
     def update(self, store: NamedStore, scope: ScopeId | None = None) -> None:
         """Bring the store's copies of a scope up to date; without one, those of all stores."""
 
     def removed(self, store: NamedStore, scope: ScopeId) -> None:
-        """Take note that a scope is gone."""
+        """Record that a scope was removed."""
 
 
 class NamedStore:
-    """The values of all scopes under one store name.
+    """The values of all scopes in one store.
 
     Attributes:
-        name: Its name.
-        backend: What keeps it beyond the run; None: nothing does.
-        mirrors: Of the scopes that function nodes in JavaScript use.
-        on_set: Called with scope and top-level key after a value was set or deleted.
-        on_got: Called with scope and top-level key when a container is handed out, which its
-            receiver may change without setting it.
-        borrower: Is asked before `values` are used.
+        backend: Persists the values beyond the run; None for a memory store.
+        mirrors: The mirrors of the scopes that JavaScript function nodes use.
+        on_set: Called with the scope and top-level key after a value is set or deleted.
+        on_got: Called with the scope and top-level key when a list or dict is read, because the
+            reader may modify it in place.
+        borrower: Consulted before `values` are used.
     """
 
     __slots__ = (
@@ -65,7 +64,6 @@ class NamedStore:
     )
 
     def __init__(self, name: str, backend: ContextBackend | None = None) -> None:
-        """Start with what the backend keeps."""
         self.name = name
         self.backend = backend
         self.borrower: Borrower | None = None
@@ -81,7 +79,7 @@ class NamedStore:
 
     @property
     def values(self) -> dict[ScopeId, dict[Any, Any]]:
-        """Scope to its current values; a scope is there from its first `set` on."""
+        """The current values by scope; a scope exists from its first `set`."""
         for mirror in tuple(self.mirrors.values()):
             mirror.expose()
         return self._values
@@ -160,7 +158,7 @@ class NamedStore:
         self.changed(scope, key)
 
     def commit(self, scope: ScopeId, path: str) -> Awaitable[None] | None:
-        """Return what ends when a value is committed; None: this store promises no such thing."""
+        """Return an awaitable for a value's commit; None if the store does not commit."""
         return None
 
     def keys(self, scope: ScopeId) -> list[str]:
@@ -172,7 +170,7 @@ class NamedStore:
         return list(self._values.get(scope, ()))
 
     def read(self, scope: ScopeId) -> Mapping[str, Any]:
-        """Return the top-level values; not to be changed."""
+        """Return the top-level values, which must not be modified."""
         if self.borrower is not None:
             for key in self.keys(scope):
                 self.borrower.fetch(self, scope, key, to_change=False)
@@ -184,7 +182,7 @@ class NamedStore:
         return values
 
     def remove(self, scope: ScopeId) -> None:
-        """Forget a scope; harmless when it is not there."""
+        """Remove a scope, if it exists."""
         if self.borrower is not None:
             self.borrower.removed(self, scope)
         if scope in self.mirrors:
@@ -236,7 +234,7 @@ class UnlistedValues(dict[str, Any]):
 
 
 class ScopeStore:
-    """One scope through all named stores: what a node gets as its context store."""
+    """A node's view of one scope across all named stores."""
 
     __slots__ = ("__weakref__", "_default", "_find", "_parent", "_scope", "_seed", "stores")
 
@@ -252,11 +250,11 @@ class ScopeStore:
         """Bind a scope.
 
         Args:
-            scope: Its id.
-            find: Gives the store of a name, the default one for names that are not known.
-            parent: The scope around it, seen as ``$parent.``.
-            seed: Values that show through where no store has one; never written.
-            stores: Names of the configured stores, the default one first.
+            scope: The scope's ID.
+            find: Returns the store with a name, or the default store for an unknown name.
+            parent: The enclosing scope, reached with ``$parent.``.
+            seed: Read-only fallback values for keys that no store has.
+            stores: The names of the configured stores, the default first.
         """
         self._scope = scope
         self._find = find
@@ -267,7 +265,7 @@ class ScopeStore:
 
     @property
     def seed(self) -> Mapping[str, Any]:
-        """Values that show through where no store has one."""
+        """Fallback values for keys that no store has."""
         return self._seed or {}
 
     def locate(self, store: str, parents: int) -> tuple[NamedStore, ScopeId] | None:
@@ -277,7 +275,7 @@ class ScopeStore:
         return self._find(store), self._scope
 
     def _place(self, path: str, store: str) -> tuple[ScopeStore | None, str, str]:
-        """Return whose value a path with a prefix means (None: nobody's), its path and store."""
+        """Resolve a path's prefixes to a scope (None if there is none), a path and a store."""
         path, store = _outside(path, store)
         if path.startswith(_PARENT) or path == "$parent":
             rest = path[len(_PARENT) :]
@@ -288,7 +286,7 @@ class ScopeStore:
         """Return the value itself (not a copy), or UNDEFINED.
 
         Raises:
-            ExpressionError: No path.
+            ExpressionError: The path is invalid.
         """
         if type(path) is not str or not path:
             raise _bad_key(path)
@@ -303,10 +301,10 @@ class ScopeStore:
         return found
 
     def set(self, path: str, value: Any, store: str = DEFAULT_STORE) -> None:
-        """Set the value; UNDEFINED deletes it. Missing parents are made.
+        """Set the value, creating missing parents; UNDEFINED deletes it.
 
         Raises:
-            ExpressionError: No path.
+            ExpressionError: The path is invalid.
         """
         if type(path) is not str or not path:
             raise _bad_key(path)
@@ -334,12 +332,12 @@ class ScopeStore:
         return list(dict.fromkeys((*self._seed, *(key for key in found if key not in _METHODS))))
 
     def values(self, store: str = DEFAULT_STORE) -> Mapping[str, Any]:
-        """Return the top-level values, those of the seed left out; not to be changed."""
+        """Return the top-level values without the seed; they must not be modified."""
         return self._find(store).read(self._scope)
 
 
 _METHODS = frozenset({"get", "set", "keys"})
-"""Keys of the global context that Node-RED does not list: they were its methods once."""
+"""Global context keys that Node-RED does not list, because they used to be its methods."""
 
 
 def _outside(path: str, store: str) -> tuple[str, str]:

@@ -1,7 +1,7 @@
-"""All values of a run that survive messages: context stores and node states.
+"""The context stores and node states of a run.
 
-What happens to them when the flow changes is Node-RED's: `clean` drops what belongs to nodes and
-flows that are gone, in every store; `forget_node` drops what a node that ends had in memory.
+They follow Node-RED when the flow changes: `clean` removes the data of deleted nodes and flows from
+every store, and `forget_node` removes a stopped node's in-memory data.
 """
 
 from __future__ import annotations
@@ -30,23 +30,24 @@ logger = logging.getLogger(__name__)
 GLOBAL: ScopeId = "global"
 
 MEMORY = "memory"
-"""Name of the only store where none are configured; Node-RED's name of it."""
+"""Node-RED's name for the only store when none are configured."""
 
 Warn = Callable[[str], None]
 
 
 class Contexts:
-    """The stores of a run.
+    """The context stores and node states of a run.
 
     Attributes:
-        states: Node id to its state.
-        stores: The named stores, in the order of their configuration.
-        default: Name of the one that is used where none is named.
-        holders: Node id to what returns the pieces that it holds, and their mode.
+        states: The state of each node, by ID.
+        stores: The named stores, in configuration order.
+        default: The name of the default store.
+        holders: For each node ID, a function that returns the items that the node holds, and its
+            mode.
         on_holder: Called when a node is added to `holders`.
-        logs: Pieces of a checkpoint that nobody has taken yet, by node id or name of the log.
-        log_modes: The mode of the node that each log comes from.
-        custody: Of the run, if these belong to one.
+        logs: Checkpointed items that no node has claimed yet, by node ID or log name.
+        log_modes: The mode of the node that wrote each log.
+        custody: The run's `Custody`, if these contexts belong to a run.
     """
 
     def __init__(
@@ -59,16 +60,15 @@ class Contexts:
         default: str = "",
         warn: Warn = logger.warning,
     ) -> None:
-        """Start from given values.
+        """Restore the contexts.
 
         Args:
-            flow: Tells which container stands in which.
-            global_values: What shows through in the global context where nothing is set.
-            snapshot: Result of `snapshot` to go on from.
-            backends: Store names to what keeps them (None: memory alone); one store in memory
-                when absent.
-            default: Name of the default store; the first one when empty.
-            warn: Tells what an author should know.
+            flow: Defines how containers are nested.
+            global_values: Fallback values for the global context.
+            snapshot: A result of `snapshot` to resume from.
+            backends: The backend of each store (None for memory); defaults to one memory store.
+            default: The name of the default store; the first one if empty.
+            warn: Logs a warning for the flow's author.
         """
         kept = clone_value(dict(snapshot or {}))
         backends = backends or {MEMORY: None}
@@ -105,16 +105,16 @@ class Contexts:
         self._unknown: set[str] = set()
         self._scopes: dict[ScopeId, ScopeStore] = {}
 
-    # what nodes use
+    # Used by nodes
 
     def state(self, id: str) -> MutableMapping[str, Any]:
         """Return the state of a node."""
         return self.states.setdefault(id, {})
 
     def hold(self, id: str, held: Callable[[], Iterable[Any]], mode: str = "") -> list[Any]:
-        """Note what gives the pieces that a node holds; return those that were kept of it.
+        """Register the function that lists a node's held items; return the items saved for it.
 
-        A checkpoint's pieces also go to a node that was changed, if it has the same ``mode``.
+        A modified node also gets the items of a checkpoint, if its ``mode`` is unchanged.
         """
         self.holders[id] = held, mode
         self.on_holder()
@@ -125,17 +125,17 @@ class Contexts:
         return pieces if isinstance(pieces, list) else []
 
     def holds_messages(self) -> bool:
-        """Tell whether any node holds a message; one piece of another kind may come first."""
+        """Return whether any node holds a message; one item of another kind may come first."""
         pieces = (piece for held, _ in self.holders.values() for piece in islice(held(), 2))
         return any(message_in(each) is not None or group_in(each) is not None for each in pieces)
 
     def take_orphans(self) -> list[tuple[str, list[Any]]]:
-        """Return and forget the logs that no started node has taken."""
+        """Remove and return the logs that no started node has claimed."""
         logs, self.logs, self.log_modes = self.logs, {}, {}
         return list(logs.items())
 
     def all_states(self) -> dict[str, Mapping[str, Any]]:
-        """Return the states of all nodes, with the pieces that they hold under `HELD`."""
+        """Return the states of all nodes, with their held items under `HELD`."""
         found: dict[str, Mapping[str, Any]] = dict(self.states)
         for id, (held, _) in self.holders.items():
             pieces = list(held())
@@ -144,13 +144,7 @@ class Contexts:
         return found
 
     def store(self, scope: Scope, id: str, container: str) -> ScopeStore:
-        """Return the store that a node sees under a scope.
-
-        Args:
-            scope: The scope.
-            id: Id of the node.
-            container: Id of the tab or subflow instance that it stands in, may be empty.
-        """
+        """Return a node's store for a scope; ``container`` is its tab or instance, or empty."""
         if scope == "global":
             return self._scope(GLOBAL)
         if scope == "flow":
@@ -172,7 +166,7 @@ class Contexts:
         return found
 
     def node_scope(self, id: str, container: str) -> ScopeId:
-        """Return the id of a node's scope; in a subflow that of its definition counts."""
+        """Return the ID of a node's scope; in a subflow it uses the ID from the definition."""
         around = self._flow.containers.get(container)
         inside = around is not None and around.parent is not None
         own = id.removeprefix(f"{container}-") if inside else id
@@ -194,19 +188,19 @@ class Contexts:
             )
         return found
 
-    # what changes of the flow do
+    # Used by deployments
 
     def suspend(self, ids: Iterable[str]) -> None:
-        """Put what nodes hold into their states, where their next start finds it (`hold`)."""
+        """Move the held items of nodes into their states, where `hold` finds them at restart."""
         for id in ids:
             if id in self.holders and (pieces := list(self.holders.pop(id)[0]())):
                 self.state(id)[HELD] = pieces
 
     def forget_node(self, id: str, container: str, *, keeps_context: bool = False) -> None:
-        """Drop the state of a node that ends, and its context when that is in memory alone.
+        """Drop a stopped node's state, and its context if that is only in memory.
 
-        To be called for every node that a deployment stops, whether it starts again or not. With
-        configured stores its context stays, as in Node-RED. So do its `LASTING` values.
+        Call this for every node that a deployment stops, even if it restarts. With configured
+        stores the context is preserved, as in Node-RED. `LASTING` values always are.
         """
         self._keep_lasting(id, self.states.pop(id, {}))
         held, mode = self.holders.pop(id, (None, ""))
@@ -221,10 +215,10 @@ class Contexts:
             self.states[id] = lasting
 
     def clean(self, flow: Expanded) -> None:
-        """Go over to a changed flow: drop the contexts and states of all that it has no more.
+        """Switch to a changed flow, and drop the contexts and states of everything deleted.
 
-        Nodes that are disabled are still there. To be called once, after nodes were stopped and
-        before others start.
+        Disabled nodes still exist. Call this once, after nodes have stopped and before others
+        start.
         """
         self._flow = flow
         if any(store.last_known for store in self.stores.values()):
@@ -249,11 +243,11 @@ class Contexts:
             yield self.node_scope(id, container)
 
     def fingerprint(self, id: str) -> str:
-        """Return what tells whether a node was changed; empty when there is no such node."""
+        """Return a digest of a node's settings; empty if there is no such node."""
         entry = self._flow.nodes.get(id)
         return "" if entry is None else fingerprint(entry)
 
-    # what people look at
+    # Used for inspection and persistence
 
     def read(self, scope: ScopeId, store: str = DEFAULT_STORE) -> dict[str, Any]:
         """Return the values of a scope by top-level key, as they are (not copies)."""
@@ -281,12 +275,9 @@ class Contexts:
         self._scope(scope).set(path, UNDEFINED, store)
 
     def snapshot(self, *, held: bool = True) -> dict[str, Any]:
-        """Return a copy of all values that are plain data; others are named in the log.
+        """Return a copy of all serializable values, and log the others.
 
-        Stores that a backend keeps are left out.
-
-        Args:
-            held: The messages that nodes hold, too.
+        Stores with a backend are skipped. ``held`` includes the messages that nodes hold.
         """
         store = self.stores[self.default]
         if store.borrower is not None:

@@ -1,4 +1,4 @@
-"""What the engine counts, always: messages per node and port, and errors."""
+"""Message and error counts of nodes, and their incremental tracking."""
 
 from __future__ import annotations
 

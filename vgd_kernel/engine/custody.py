@@ -1,4 +1,4 @@
-"""Responsibility for the messages that a run takes from sources that expect an acknowledgement.
+"""At-least-once delivery: tracks messages from sources that expect an acknowledgement.
 
 A source hands over messages with `Custody.accept`, and is acknowledged in order, after a
 *checkpoint*. That is one consistent snapshot of
@@ -8,13 +8,13 @@ A source hands over messages with `Custody.accept`, and is acknowledged in order
 * the *receipts*: what the sources have delivered, so that a redelivery is dropped.
 
 A checkpoint begins when a barrier reports that messages are handled, or after `OVERDUE_S` if a node
-is slow. It writes only what changed; a flow without state that keeps up writes nothing.
+is slow. It writes only what changed; a stateless flow that keeps up writes nothing.
 
-Pending messages are delivered again, in order, when their node or the run restarts. What a node
-held goes to its successor. Messages that no node can take become *dead letters*. A message that
+Pending messages are redelivered, in order, when their node or the run restarts. A node's held
+messages go to its successor. Messages that no node can take become *dead letters*. A message that
 cannot be stored leaves a placeholder, so that the next run counts its loss.
 
-All this is off until a source calls `enable`, and stays on after a restart from a checkpoint.
+Tracking is off until a source calls `enable`, and stays on after a restart from a checkpoint.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ MOST_CRASHES = 3
 
 @dataclass(slots=True)
 class _Ticket:
-    """One call of `accept`; it is handled when it waits for no barrier."""
+    """One call of `accept`; it counts as handled when ``barriers`` reaches 0."""
 
     acknowledge: Callable[[], None]
     accepted_s: float
@@ -74,21 +74,21 @@ class _Ticket:
 
 
 class Custody:
-    """The unacknowledged and the pending messages of a run. All calls on its loop.
+    """The unacknowledged and pending messages of a run. Use it only on the run's loop.
 
     Attributes:
         is_on: A source expects acknowledgements.
-        is_available: The sources of this run may ask for that; set by who starts it.
+        is_available: Sources may enable tracking; set by the code that starts the run.
         has_stable_ids: See `vgd_kernel.engine.part_ids`.
-        on_stable_ids: Called when that or `is_on` is switched on.
-        positions: For each numbered source, the last message that it has delivered.
-        ids: The latest message ids of sources that have no numbers.
+        on_stable_ids: Called when `has_stable_ids` or `is_on` becomes true.
+        positions: The last message that each numbered source has delivered.
+        ids: The latest message IDs from sources without sequence numbers.
         dead_letters: Records of failed messages, oldest first, until a server has stored them.
-        lost: Failed messages for which `dead_letters` had no room, and those that the previous
-            run could not store.
-        has_stored_work: Pending messages may be acknowledged already, since they were stored.
-        checkpoint: Starts a checkpoint soon; None if nothing stores the run's state.
-        when_sent: Calls back once all that was sent to other workers is safe.
+        lost: Failed messages for which `dead_letters` had no room, and those that the previous run
+            could not store.
+        has_stored_work: Pending messages were stored, so they may already be acknowledged.
+        checkpoint: Schedules a checkpoint; None if the run's state is not persisted.
+        when_sent: Calls back once everything sent to other workers is durable.
     """
 
     def __init__(
@@ -114,8 +114,8 @@ class Custody:
         self._numbers = count()
         self._in_hand: dict[int, tuple[str, Message, asyncio.Future[None] | None]] = {}
         self._backlogs: dict[str, Callable[[], Collection[Message]]] = {}
-        self._unfinished: list[tuple[str, Message]] = []  # of nodes that restart
-        self._parked: list[tuple[str, Message]] = []  # what came for them meanwhile
+        self._unfinished: list[tuple[str, Message]] = []  # of restarting nodes
+        self._parked: list[tuple[str, Message]] = []  # arrived during the restart
         self._last_held: Message | None = None
         self._crashes: dict[tuple[str, Any], int] = {}
         self._stopping: set[str] = set()
@@ -137,7 +137,6 @@ class Custody:
             self.on_stable_ids()
 
     def use_stable_ids(self) -> None:
-        """Set `has_stable_ids`."""
         if not self.has_stable_ids:
             self.has_stable_ids = True
             self.on_stable_ids()
@@ -191,7 +190,7 @@ class Custody:
 
     @property
     def unacknowledged(self) -> int:
-        """How many calls of `accept` wait."""
+        """The number of `accept` calls that are not yet acknowledged."""
         return len(self._tickets)
 
     def count_handled(self) -> int:
@@ -234,11 +233,11 @@ class Custody:
             self._tickets.popleft().acknowledge()
 
     def receipts(self) -> list[dict[str, Any]]:
-        """Return the one piece of the log `RECEIPTS`."""
+        """Return the single item of the `RECEIPTS` log."""
         return [{"positions": self.positions, "ids": list(self.ids)}]
 
     def pending(self) -> tuple[list[dict[str, Any]], bool]:
-        """Return the pieces of the log `PENDING`, and whether they are all of the open work."""
+        """Return the items of the `PENDING` log, and whether they cover all unfinished work."""
         queued = self._world.queue.waiting()
         is_complete = not any(isinstance(item, Soon | Stream) for _, item in queued)
         pairs = [
@@ -254,7 +253,7 @@ class Custody:
             for id, msg in pairs
             if not _is_request(msg)
         ]
-        if self._has_stopped:  # the next start follows no crash
+        if self._has_stopped:  # a clean stop must not count as a crash
             pieces = [piece | {"crashes": -1} for piece in pieces]
         return pieces, is_complete
 
@@ -285,7 +284,7 @@ class Custody:
             waiter.cancel()
 
     def drop_after(self, key: int, task: asyncio.Future[None]) -> None:
-        """Take the end of a task that worked on a message; cancellation is not success."""
+        """Handle the end of a message's task; a canceled task does not count as success."""
         if not task.cancelled():
             self.drop(key)
         elif key in self._in_hand and not self.is_stopping(self._in_hand[key][0]):
@@ -303,7 +302,7 @@ class Custody:
         return (self._world.reports.handled() or {}).get("_msgid")
 
     def task_mark(self, node: str) -> str:
-        """Return what tells apart the inputs of a node's asynchronous handler; else nothing."""
+        """Return a suffix that identifies an asynchronous handler's current input, if any."""
         owner, msg = handling.get() or (None, None)
         is_own = owner is not None and owner.id == node and self._world.queue.current() is None
         return f"/{id(msg)}" if is_own else ""
@@ -329,7 +328,7 @@ class Custody:
         self._after_restart.append(call)
 
     def refuse(self, node: str, msg: Message) -> None:
-        """Take a message for a node that did not start."""
+        """Make a dead letter of a message for a node that did not start."""
         if self.is_on:
             self.give_up(node, msg, "it failed to start")
 
@@ -341,7 +340,7 @@ class Custody:
             on_error(node, node, MessageError(text), msg, False)
 
     def count_lost(self) -> None:
-        """Take note of a failed message for which `dead_letters` has no room."""
+        """Count a failed message for which `dead_letters` has no room."""
         if _NO_ROOM not in self._losses or not self.faults():
             self._world.reports.log(None, "error", f"Failed messages are being lost: {_NO_ROOM}")
         self._count(_NO_ROOM, 1)
@@ -376,7 +375,7 @@ class Custody:
             ticket.barriers += 1
 
     def parking(self, node: str) -> Target:
-        """Return what collects the input of a node while it restarts."""
+        """Return a target that collects a node's input while it restarts."""
         return _Parking(self, node)
 
     def park(self, node: str, msg: Message) -> None:
@@ -384,11 +383,11 @@ class Custody:
         self._parked.append((node, msg))
 
     def park_queued(self, pairs: Iterable[tuple[Target, Any]]) -> None:
-        """Keep the messages among entries that leave the queue."""
+        """Park the messages among entries that are removed from the queue."""
         self._parked += self._messages(pairs)
 
     def end_restart(self) -> None:
-        """Deliver again what the restarted nodes had not finished; they have started."""
+        """Redeliver the unfinished messages of nodes that have now restarted."""
         self._stopping, self._removed = set(), ()
         if self.is_on:
             self._parked += self._messages(self._world.queue.extract(_Parking))
@@ -447,7 +446,7 @@ class Custody:
             self.accept(lambda: None, lambda: None)
 
     def stop(self) -> None:
-        """Keep what is queued, and what is still sent, for the last checkpoint."""
+        """Park queued messages, and any sent later, for the final checkpoint."""
         if self.is_on and not self._has_stopped:
             self._has_stopped = True
             queue = self._world.queue

@@ -1,8 +1,8 @@
-"""Breakpoints and stepping: hold messages before a node or on a wire, look, change, go on.
+"""Breakpoints and stepping: holds messages at a node or wire for inspection and editing.
 
-A breakpoint is a message hook, so it costs nothing while none is set. What it holds waits in
-order with all that comes to the same place after it; the rest of the run goes on, or, with
-``pause_all`` and after `Debugger.pause`, the whole queue stands still.
+Breakpoints are message hooks, so they cost nothing while none is set. Later messages for the same
+location wait in order behind a held one. The rest of the run continues, unless ``pause_all`` or
+`Debugger.pause` pauses the whole queue.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ LABEL = "vgd-debugger"
 
 
 class Debugger:
-    """The breakpoints of one run and what they hold. All calls on the run's loop.
+    """The breakpoints and held messages of one run. Use it only on the run's loop.
 
     Attributes:
-        changes: Grows with every change of what is set, held or paused.
+        changes: Incremented whenever breakpoints, held messages or the paused state change.
     """
 
     def __init__(
@@ -43,16 +43,7 @@ class Debugger:
         clock: Clock,
         fire: Callable[[RunningNode], Inbox],
     ) -> None:
-        """Start without breakpoints.
-
-        Args:
-            hooks: Of the run.
-            nodes: Its nodes, by id.
-            scheduler: Its queue.
-            reports: Take the events.
-            clock: Its clock.
-            fire: Returns what takes due calls of a node.
-        """
+        """``fire`` returns the inbox for a node's queued calls."""
         self.allows_python = True
         self._fire = fire
         self._hooks = hooks
@@ -68,16 +59,16 @@ class Debugger:
 
     @property
     def paused(self) -> bool:
-        """Whether the whole run stands still."""
+        """Whether the whole run is paused."""
         return self._scheduler.paused
 
     @property
     def breakpoints(self) -> tuple[Breakpoint, ...]:
-        """What is set, in order."""
+        """The breakpoints, oldest first."""
         return tuple(point for point, _ in self._breakpoints.values())
 
     def held(self) -> tuple[Held, ...]:
-        """Return what is held, oldest first."""
+        """Return the held messages, oldest first."""
         return tuple(self._held.values())
 
     def add(
@@ -90,19 +81,19 @@ class Debugger:
         language: Language = "python",
         pause_all: bool = False,
     ) -> Breakpoint:
-        """Hold messages before a node; with a source only those on the wire from there.
+        """Hold messages before a node; with ``source``, only those on that wire.
 
         Args:
-            node: Id of the node.
-            source: Id of the node at the start of a wire.
-            port: Number of its output.
-            condition: Hold when this expression over ``msg`` is true: Python
-                (``msg.payload > 3``) or JSONata (``payload > 3``).
-            language: Of the condition.
-            pause_all: Let the whole run stand still on a hit.
+            node: The ID of the node.
+            source: The ID of the wire's sending node.
+            port: The number of the sender's output.
+            condition: Hold when this expression over ``msg`` is true: Python (``msg.payload > 3``)
+                or JSONata (``payload > 3``).
+            language: The language of the condition.
+            pause_all: Pause the whole run on a hit.
 
         Raises:
-            UnknownNodeError: No such node runs, or no such wire.
+            UnknownNodeError: The run has no such node or wire.
             ExpressionError: The condition does not parse.
         """
         start = self._nodes.get(source)
@@ -130,7 +121,7 @@ class Debugger:
         return point
 
     def remove(self, id: int) -> None:
-        """Remove a breakpoint and let what it holds go on; harmless when it is gone."""
+        """Remove a breakpoint, if it exists, and release the messages that it holds."""
         gone = self._breakpoints.pop(id, None)
         self.changes += 1
         if gone is not None and all(point.place != gone[0].place for point in self.breakpoints):
@@ -139,12 +130,12 @@ class Debugger:
         self._rest()
 
     def clear(self) -> None:
-        """Remove all breakpoints, let everything go on."""
+        """Remove all breakpoints and resume the run."""
         self._breakpoints.clear()
         self.resume()
 
     def edit(self, id: int, msg: Message) -> None:
-        """Put another message in the place of a held one.
+        """Replace a held message.
 
         Raises:
             KeyError: Nothing with this number is held.
@@ -153,7 +144,7 @@ class Debugger:
         self.changes += 1
 
     def drop(self, id: int) -> None:
-        """Throw a held message away.
+        """Discard a held message.
 
         Raises:
             KeyError: Nothing with this number is held.
@@ -163,13 +154,13 @@ class Debugger:
         self._rest()
 
     def pause(self) -> None:
-        """Let the whole run stand still, within 128 deliveries; with breakpoints after the next."""
+        """Pause the run within 128 deliveries, or after the next one if breakpoints are set."""
         self._scheduler.paused = True
         self.on_paused()
         self.changes += 1
 
     def step(self) -> bool:
-        """Let the oldest held message go on, or handle the next one of a paused queue.
+        """Release the oldest held message, or handle the next message of a paused queue.
 
         Returns:
             False when there is neither.
@@ -184,14 +175,14 @@ class Debugger:
         return True
 
     def resume(self) -> None:
-        """Let everything go on; the breakpoints stay."""
+        """Release all held messages and resume the run; the breakpoints remain."""
         for held in self.held():
             self._release(held)
         self.unpause()
         self._rest()
 
     def unpause(self) -> None:
-        """Let a run that stands still go on; what is held before nodes stays."""
+        """Resume a paused run without releasing held messages."""
         self._scheduler.resume()
         self.on_paused()
         self.changes += 1
@@ -200,7 +191,7 @@ class Debugger:
         return [held for held in self._held.values() if held.place == place]
 
     def _release(self, held: Held) -> None:
-        """Queue what is left of a message's way, so that it has the guards of a handler."""
+        """Queue the rest of a message's delivery, so that it is guarded like a handler."""
         del self._held[held.id]
         self.changes += 1
         node = self._nodes[held.place[0] or held.place[2]]

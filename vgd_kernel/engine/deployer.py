@@ -22,13 +22,13 @@ from vgd_kernel.model.registry import Registry
 
 @dataclass(frozen=True, slots=True)
 class PlannedDeployment:
-    """A deployment that can begin, as long as the run has the plan that it had before.
+    """A deployment that is ready to apply, as long as the run's plan has not changed.
 
     Attributes:
-        before: The plan of the run.
-        entries: Those of the new document, by id.
-        references: Those of the new document.
-        change: What is to be done.
+        before: The run's plan when this was computed.
+        entries: The new document's entries, by ID.
+        references: The new document's references.
+        change: The change to apply.
     """
 
     before: Plan
@@ -38,10 +38,10 @@ class PlannedDeployment:
 
 
 class Deployer:
-    """Puts other documents in the place of that of a run.
+    """Plans and applies new documents to a run.
 
     Attributes:
-        lock: Held while one is taken.
+        lock: Held during a deployment.
     """
 
     def __init__(
@@ -53,16 +53,7 @@ class Deployer:
         starter: Starter,
         scheduler: Scheduler,
     ) -> None:
-        """Take what runs.
-
-        Args:
-            entries: Of the first document, by id; nobody changes them any more.
-            registry: The node types.
-            environment: The process environment.
-            world: What the nodes share.
-            starter: Of the run.
-            scheduler: Of the run.
-        """
+        """``entries`` are those of the first document, by ID, and must no longer be modified."""
         self.lock = asyncio.Lock()
         self._entries = entries
         self._references: References | None = None
@@ -77,7 +68,7 @@ class Deployer:
         document = with_known(document, self._entries)
         entries, before = document.by_id(), self._world.plan
         references = self._references or References(self._entries)
-        self._references = None  # until it is certain that the document is taken
+        self._references = None  # until the document is accepted
         with without_collector():
             change = plan_change(
                 before,
@@ -116,7 +107,7 @@ class Deployer:
         }
 
     async def deploy(self, planned: PlannedDeployment) -> Deployed:
-        """Do what was planned."""
+        """Apply a planned deployment."""
         known = set(self._world.plan.problems)
         deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
         self._entries, self._references = planned.entries, planned.references
@@ -124,7 +115,7 @@ class Deployer:
         return deployed
 
     def tell_bad_configs(self, known: Collection[Problem] = ()) -> None:
-        """Report the nodes that do not run because of their config, save for known problems."""
+        """Report the nodes left out because of an invalid config, except for known problems."""
         world = self._world
         for problem in world.plan.problems:
             left_out = problem.code == "config" and problem.node not in world.nodes

@@ -1,7 +1,7 @@
-"""A new document for a run: what changed is restarted, the rest goes on.
+"""Deploys a new document into a run, restarting only the nodes that changed.
 
-The nodes that go on keep their inputs, so nothing that is queued for them is lost, and their
-ports, which are wired anew where the wires changed. Flow and global contexts stay.
+The other nodes keep their inboxes, so no queued message is lost, and their ports, which are rewired
+if necessary. Flow and global contexts are preserved.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ from vgd_kernel.model.registry import Registry
 
 @dataclass(frozen=True, slots=True)
 class Deployed:
-    """What a deployment did, as ids of nodes (those inside subflow instances included).
+    """The result of a deployment, as node IDs (including nodes inside subflow instances).
 
     Attributes:
-        stopped: Stopped; most of them were started again.
-        started: Started.
-        rewired: Went on, and got other wires.
+        stopped: The stopped nodes, most of which were restarted.
+        started: The started nodes.
+        rewired: The nodes that kept running with different wires.
     """
 
     stopped: tuple[str, ...]
@@ -43,7 +43,7 @@ class Deployed:
 
 
 def with_known(document: FlowDocument, known: Entries) -> FlowDocument:
-    """Return a document with the same entries; those that are equal to known ones are these."""
+    """Return an equal document that reuses the ``known`` objects for unchanged entries."""
     entries = document.by_id()
     for id in other_entries(entries, known):
         old = known.get(id)
@@ -54,15 +54,15 @@ def with_known(document: FlowDocument, known: Entries) -> FlowDocument:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """What a deployment does to the running nodes.
+    """The effect of a deployment on the running nodes.
 
     Attributes:
-        plan: What runs afterwards.
-        stopped: Ids of the running nodes that are stopped.
-        touched: Ids of the nodes that may be other than before, in order of their start.
-        listeners: Catch, status, complete or link in nodes may be among them.
+        plan: The new plan.
+        stopped: IDs of the running nodes to stop.
+        touched: IDs of the nodes that may have changed, in start order.
+        listeners: They may include catch, status, complete or link in nodes.
         closing: See `Differences`.
-        keeps_data: The stopped nodes start again with their contexts, states and held messages.
+        keeps_data: The stopped nodes restart with their contexts, states and held messages.
         moved: Stopped nodes that only change their engine, and so keep their contexts.
     """
 
@@ -83,15 +83,9 @@ def plan_change(
     registry: Registry,
     environment: Mapping[str, str],
 ) -> Change:
-    """Return what a deployment does; nothing is done yet.
+    """Return the change from a plan to a new document, without applying it.
 
-    Args:
-        plan: What runs.
-        document: What shall run.
-        changes: What is different.
-        left_out: Nodes of the plan that did not start; they are tried again.
-        registry: The node types.
-        environment: The process environment.
+    The nodes in ``left_out``, which failed to start, are retried.
     """
     stopped = _nodes_to_stop(plan, changes, left_out)
     if changes.edited is not None and not (changes.everything and plan.findings):
@@ -109,7 +103,7 @@ def plan_change(
             return Change(patched, frozenset(stopped), in_order, listeners, changes.closing)
     made = compile_flow(document, registry, environment, plan, stopped)
     stopped |= plan.nodes.keys() - made.nodes.keys()
-    if asked_policy(made) != asked_policy(plan):  # no node goes on under the policy of before
+    if asked_policy(made) != asked_policy(plan):  # no node may keep the old policy
         stopped |= plan.nodes.keys()
     return Change(
         made, frozenset(stopped), made.nodes.keys(), listeners=True, closing=changes.closing
@@ -136,7 +130,7 @@ def _nodes_to_stop(plan: Plan, changes: Differences, left_out: Iterable[str]) ->
 
 
 def _outwards(plan: Plan, id: str) -> list[str]:
-    """Return a container and those around it."""
+    """Return the IDs of a container and its ancestors, innermost first."""
     found = []
     container = plan.flow.containers.get(id)
     while container is not None:
@@ -146,16 +140,9 @@ def _outwards(plan: Plan, id: str) -> list[str]:
 
 
 async def deploy(world: World, change: Change, starter: Starter, scheduler: Scheduler) -> Deployed:
-    """Stop nodes, take a new plan, start what it has and what does not run.
-
-    Args:
-        world: What the nodes share.
-        change: What to do.
-        starter: Of the run.
-        scheduler: Of the run.
-    """
+    """Stop nodes, switch to the new plan, and start its nodes that are not running."""
     nodes = world.nodes
-    scheduler.unroll()  # what was sent goes where the wires led
+    scheduler.unroll()  # messages already sent follow the old wires
     stopped = change.stopped
     in_order = stopped if len(stopped) < 2 else [id for id in nodes if id in stopped]
     stopping = [nodes[id] for id in in_order]
@@ -200,7 +187,7 @@ def _as_they_close(
 
 
 def _take(world: World, change: Change, scheduler: Scheduler) -> list[str]:
-    """Make the world that of a new plan; return the ids of nodes that got other wires."""
+    """Switch the run to a new plan; return the IDs of the rewired nodes."""
     nodes, plan, rewired = world.nodes, change.plan, []
     gone = [id for id in change.stopped if id not in plan.nodes]
     wired_anew = {id for id in change.touched if _is_wired_anew(id, world.plan, plan)}

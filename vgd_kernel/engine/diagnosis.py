@@ -1,4 +1,4 @@
-"""What does not work in a run, and whether a message can get from one node to another."""
+"""Finds a run's faults, and the failed nodes that block a message's path."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.model.missing_imports import with_import_advice
 from vgd_kernel.model.wiring import wires_of
 
 IsEnd = Callable[[Mapping[str, Any]], bool]
-"""Tells by the entry of a node whether a message has arrived there."""
+"""Returns whether a node's entry is one of a message's destinations."""
 
 
 def left_out(world: World) -> dict[str, tuple[Problem, ...]]:
@@ -49,7 +49,7 @@ def faults(world: World) -> tuple[Fault, ...]:
 
 
 def _left_out_fault(world: World, id: str, missing: Mapping[str, tuple[Problem, ...]]) -> Fault:
-    """Return why a node was left out, followed by the reason of a config node that it lacks."""
+    """Return why a node was left out, followed by the reason of its failed config node."""
     fault, entry = Fault.of_problem(missing[id][0]), world.plan.flow.nodes.get(id, {})
     texts = (value for key, value in entry.items() if isinstance(value, str) and key != "name")
     used = (value for value in texts if value != id)
@@ -60,13 +60,9 @@ def _left_out_fault(world: World, id: str, missing: Mapping[str, tuple[Problem, 
 
 
 def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True) -> Fault | None:
-    """Return a node that was left out and lies between a node and its ends.
+    """Return the fault of a left-out node between node ``start`` and its destinations.
 
-    Args:
-        world: Of the run.
-        start: Id of the node that gets the message.
-        is_end: Where the message is meant to arrive.
-        is_certain: Return it only if there is no other way to an end.
+    With ``is_certain``, return it only if there is no other path to a destination.
     """
     if not world.commons.left_out and not world.plan.problems:
         return None
@@ -76,7 +72,7 @@ def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True
     if missing.get(start):
         return _left_out_fault(world, start, missing)
     if is_certain:
-        # Complete nodes and wires to other workers are ways, too. Catch nodes are not: a node that
+        # Complete nodes and wires to other workers are paths too. Catch nodes are not: a node that
         # was left out drops its messages without an error.
         listeners = [id for id, node in world.nodes.items() if node.type == "complete"]
         for id in _reached(entries, [start, *listeners], missing):
@@ -92,7 +88,7 @@ def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True
 def _reached(
     entries: Mapping[str, Mapping[str, Any]], starts: Iterable[str], stops: Collection[str]
 ) -> list[str]:
-    """Return the ids of the nodes that wires lead to, nearest first; none behind a stop."""
+    """Return the IDs of the nodes reachable by wires, nearest first, not passing ``stops``."""
     ordered = [id for id in starts if id in entries]
     seen = set(ordered)
     for id in ordered:

@@ -1,9 +1,9 @@
-"""What changed between two documents, and what a deployment of a kind restarts for it.
+"""Compares two flow documents to find the nodes that a deployment restarts.
 
-Pure. Source: Node-RED, ``diffConfigs`` in ``flows/util.js`` and ``stop`` in ``flows/index.js``:
-a node that moved is the same; one whose wires changed is wired anew, not restarted; one that
-names a node that changed (a config node, mostly) changed as well; what changed inside a subflow
-restarts its instances; another environment of a tab restarts the tab.
+The rules are Node-RED's (``diffConfigs`` in ``flows/util.js``, ``stop`` in ``flows/index.js``):
+moving a node changes nothing, and changing its wires rewires it without a restart. A node that
+refers to a changed node (usually a config node) is changed too. A change inside a subflow restarts
+its instances, and a change of a tab's environment restarts the tab.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.wiring import wires_of
 
 DeployKind = Literal["full", "flows", "nodes"]
-"""Restart everything, what is wired to a change as well, or only the nodes that changed."""
+"""Restart everything, the changed nodes and those wired to them, or only the changed nodes."""
 
 _PLACES = frozenset({"x", "y", "wires"})
 _GROUP_PLACES = _PLACES | {"nodes", "style", "w", "h"}
@@ -25,15 +25,15 @@ _GROUP_PLACES = _PLACES | {"nodes", "style", "w", "h"}
 
 @dataclass(frozen=True, slots=True)
 class Differences:
-    """Ids of what must be stopped; everything that should run and does not is started after.
+    """The IDs to stop; afterward, every planned node that is not running is started.
 
     Attributes:
-        everything: The whole flow.
-        containers: Tabs, with all that is on them.
-        nodes: Single nodes and subflow instances; ids of other entries do no harm.
-        edited: Entries that differ in any way, when no entry was added or removed; else None.
-        closing: When nodes close, by id: what changed comes first, without a number here, then what
-            is gone, what is wired to all that, what got other wires.
+        everything: The whole flow stops.
+        containers: Tabs, including all their nodes.
+        nodes: Individual nodes and subflow instances; IDs of other entries are harmless.
+        edited: The entries that differ in any way; None if an entry was added or removed.
+        closing: Each node's position in the closing order. Changed nodes have none and close first,
+            followed by removed nodes, nodes wired to either kind, and rewired nodes.
     """
 
     everything: bool
@@ -46,13 +46,9 @@ class Differences:
 def differences(
     old: Entries, new: Entries, references: References, kind: DeployKind
 ) -> Differences:
-    """Return what a deployment of a kind stops, from one document to the next.
+    """Return what a deployment of the given kind stops between two documents.
 
-    Args:
-        old: What runs.
-        new: What shall run.
-        references: Those of the old document; those of the new one afterwards.
-        kind: How much is restarted.
+    ``references`` must index the old document, and is updated to the new one.
     """
     other = other_entries(old, new)
     touched = [id for id in other if id in new and new[id] is not old[id] and new[id] != old[id]]
@@ -93,7 +89,7 @@ def _restarts(old: Entries, new: Entries, tab: str) -> bool:
 
 
 class _Changes:
-    """The entries that changed, by themselves or by what they name."""
+    """The entries that changed, directly or through an entry that they refer to."""
 
     def __init__(
         self,
@@ -141,7 +137,7 @@ class _Changes:
         self._subflows |= subflow
 
     def _mark_users(self, old: Entries, references: References, gone: set[str]) -> None:
-        """Mark all that name a node that changed or is gone, again and again."""
+        """Mark all entries that refer to a changed or removed node, transitively."""
         named = self.changed | gone | self.disabled
         while named:
             users = references.users(named) - self.changed
@@ -150,7 +146,7 @@ class _Changes:
                 self._mark(id)
 
     def _only_in_group(self, old: Entries, id: str, named: set[str]) -> bool:
-        """Tell whether all that changed for a node is the group it was in: see _mark_members."""
+        """Return whether only a node's group changed; `_mark_members` handles that case."""
         entry = self._new[id]
         group = str(entry.get("g") or "")
         if group not in named or id not in old or old[id].get("g") != group:
@@ -158,7 +154,7 @@ class _Changes:
         return not any(name in named and name != group for name in names_in(entry))
 
     def _mark_members(self, old: Entries) -> None:
-        """Mark what stands in a group that changed, and in groups within."""
+        """Mark the members of changed groups, including nested groups."""
         groups = [id for id in self.changed if self._new[id]["type"] == "group"]
         while groups:
             members = self._new[groups.pop()].get("nodes")
@@ -169,7 +165,7 @@ class _Changes:
                         groups.append(id)
 
     def _mark_instances(self) -> None:
-        """Mark the instances of subflows that changed, and the subflows that these stand in."""
+        """Mark the instances of changed subflows, and the subflows that contain them."""
         pending, seen = set(self._subflows), set(self._subflows)
         while pending:
             types = {SUBFLOW_PREFIX + id for id in pending}
@@ -182,14 +178,14 @@ class _Changes:
 
 
 def _differ(before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
-    """Tell whether more than its place and wires changed."""
+    """Return whether anything other than the position and the wires changed."""
     places = _GROUP_PLACES if after["type"] == "group" else _PLACES
     keys = (before.keys() | after.keys()) - places
     return any(key not in before or key not in after or before[key] != after[key] for key in keys)
 
 
 def _connected(old: Entries, new: Entries, ids: Iterable[str]) -> list[str]:
-    """Return some nodes with all that is wired to them, in the order in which Node-RED finds it."""
+    """Return the given nodes and everything wired to them, in Node-RED's traversal order."""
     neighbours: dict[str, dict[str, None]] = {}
     for document in (old, new):
         for id, entry in document.items():

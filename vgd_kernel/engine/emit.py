@@ -1,7 +1,7 @@
-"""Node-RED's return shapes, sent: who gets the original and who a clone.
+"""Implements ``ctx.emit``, which sends Node-RED's return shapes and clones as necessary.
 
-Source: Node-RED, ``Node.prototype.send``: of everything that one call sends, only the very
-first message goes out as it is; messages without an id get the id of the first that has one.
+Source: Node-RED, ``Node.prototype.send``. Only the first message of a call is sent without cloning.
+Messages without an ID get the ID of the first message that has one.
 """
 
 from __future__ import annotations
@@ -23,15 +23,9 @@ def make_emit(
     new_id: Callable[[], str],
     refuse: Callable[[str], None],
 ) -> Emit:
-    """Return the ``emit`` of a node.
-
-    Args:
-        ports: Its compiled outputs.
-        new_id: Makes message ids.
-        refuse: Told of a value that is no message.
-    """
+    """Return a node's ``emit``; ``refuse`` gets an error for each value that is not a message."""
     if not any(port.inboxes for port in ports):
-        refuse = _drop  # Node-RED does not look at what a node sends to nobody
+        refuse = _drop  # Node-RED does not validate what an unwired node sends
     first = ports[0].send if ports else None
 
     def emit(result: Emitted, *, clone_first: bool = False) -> None:
@@ -77,7 +71,7 @@ def make_emit(
 
 
 def _drop(text: str) -> None:
-    """Tell nobody."""
+    """Ignore the error."""
 
 
 def _messages(result: Any, refuse: Callable[[str], None]) -> Iterator[Message]:

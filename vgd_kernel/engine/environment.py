@@ -1,8 +1,8 @@
-"""Environment values of nodes: node, group, tab or subflow instance, global, process.
+"""Environment variables of nodes, resolved by node, group, tab or subflow, global and process.
 
-A `Scope` is one level; a look-up goes up until a level has the name. Values are evaluated when
-they are first asked for. Source: Node-RED, ``getSetting`` of ``Flow``, ``Group`` and ``Subflow``
-and ``evaluateEnvProperties`` in ``flows/util.js``.
+A `Scope` is one level, and a lookup walks up until a level defines the name. Values are evaluated
+lazily. Source: Node-RED, ``getSetting`` of ``Flow``, ``Group`` and ``Subflow``, and
+``evaluateEnvProperties`` in ``flows/util.js``.
 """
 
 from __future__ import annotations
@@ -44,12 +44,12 @@ class Scope:
         pairs: Iterable[Mapping[str, Any]],
         parent: Scope | None,
     ) -> None:
-        """Take a level.
+        """Define a level.
 
         Args:
-            settings: Names that the platform gives (``NR_FLOW_ID`` and so on).
-            pairs: What the author gave: ``name``, ``type``, ``value``.
-            parent: The next level, None at the top.
+            settings: Built-in variables, such as ``NR_FLOW_ID``.
+            pairs: The user's variables, each with ``name``, ``type`` and ``value``.
+            parent: The enclosing level; None at the top.
         """
         self._settings = settings
         self._pairs = {str(pair.get("name")): pair for pair in pairs}
@@ -102,10 +102,10 @@ class Scope:
             return UNDEFINED
 
     def _reference(self, name: str, text: str) -> Any:
-        """Return what an entry of the type ``env`` refers to.
+        """Resolve a variable of type ``env``.
 
-        Node-RED works on them in their order: one that comes later is still the text that stands
-        in it.
+        Node-RED resolves these in order, so a reference to a later one yields its unresolved
+        string.
         """
         references = [key for key, pair in self._pairs.items() if pair.get("type") == "env"]
         before, self._later = self._later, references[references.index(name) :]
@@ -117,7 +117,7 @@ class Scope:
             self._later = before
 
     def substitute(self, text: str) -> Any:
-        """Return what ``NAME``, ``${NAME}`` or ``text ${NAME} text`` means here; absent is ''."""
+        """Expand ``NAME``, ``${NAME}`` or ``text ${NAME} text``; an undefined name gives ''."""
         whole = _WHOLE.match(text)
         if whole or not _HAS_PARTS.search(text):
             value = self.get(whole[1] if whole else text)
@@ -126,14 +126,14 @@ class Scope:
         def replace(found: re.Match[str]) -> str:
             value = self.get(found[1])
             if found[1] in self._pairs and (value is None or isinstance(value, _WRAPPED)):
-                return "[object Object]"  # Node-RED keeps what it has to copy in an object
+                return "[object Object]"  # Node-RED wraps values that it must clone
             return "" if value is UNDEFINED else to_text(value)
 
         return _PARTS.sub(replace, text)
 
 
 class _Above:
-    """What an expression of the environment sees: the levels above, and no context."""
+    """The context of a JSONata variable: the enclosing levels, and no context stores."""
 
     def __init__(self, parent: Scope | None) -> None:
         self._parent = parent
@@ -156,12 +156,6 @@ class Environment:
     """
 
     def __init__(self, flow: Expanded, process: Mapping[str, str]) -> None:
-        """Take the levels from a flow.
-
-        Args:
-            flow: Tabs, instances, groups and their environments.
-            process: The outermost level.
-        """
         self._flow = flow
         self.process = process
         shared = [
@@ -175,14 +169,14 @@ class Environment:
         self._scopes: dict[str, Scope] = {}
 
     def scope(self, entry: Entry) -> Scope:
-        """Return the level that a node or group stands in."""
+        """Return the level that contains a node or group."""
         group = entry.get("g")
         if isinstance(group, str) and group in self._flow.groups:
             return self._group(self._flow.groups[group])
         return self._container(str(entry.get("z", "")))
 
     def get(self, entry: Entry, name: str) -> Any:
-        """Return what a node sees under a name; see `Scope.get`."""
+        """Return the value of a variable for a node; see `Scope.get`."""
         match name:
             case "NR_NODE_ID":
                 return entry["id"]
@@ -207,7 +201,7 @@ class Environment:
         return dict(entry) if made is entry else made
 
     def _replace(self, value: Any, entry: Entry) -> Any:
-        """Return a value with its texts substituted; the same object when nothing changed."""
+        """Return a value with its strings substituted; the same object if nothing changed."""
         if isinstance(value, str):
             found = _SUBSTITUTED.match(value) if value[:1] == "$" else None
             known = self.get(entry, found[1] or found[2]) if found else UNDEFINED
@@ -262,12 +256,12 @@ class Environment:
 
 
 def _alias(id: str, place: str | None) -> str:
-    """Return the id that a node has in its subflow, without that of the instance around it."""
+    """Return a node's ID within its subflow, without the prefix of the instance."""
     return id.removeprefix(f"{place}-") if place else id
 
 
 def _mentions(values: Iterable[Any]) -> bool:
-    """Tell whether a text among some values, at any depth, could be a reference."""
+    """Return whether any string in the values, at any depth, could be a reference."""
     for value in values:
         kind = value.__class__
         if kind is str:

@@ -1,4 +1,4 @@
-"""The text of an error, as logs, traces and catch nodes get it."""
+"""Formats errors for logs, traces and catch nodes."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ import traceback
 from vgd_kernel.model.errors import FlowError, RequestError
 
 CODE = "<node"
-"""Begin of the file name of code that stands in a node."""
+"""The prefix of the file name under which a node's code is compiled."""
 
 
 def error_text(error: str | BaseException) -> str:
-    """Return the text of an error: our own as it is, others with the name of their type."""
+    """Return an error's message, prefixed with its type unless it is a `FlowError`."""
     if isinstance(error, str):
         return error
     if isinstance(error, FlowError):
@@ -23,7 +23,7 @@ def error_text(error: str | BaseException) -> str:
 
 
 def _line(error: BaseException) -> str:
-    """Return where in the code of a node an error came up, as Node-RED's function nodes say it."""
+    """Return the line of node code that raised, in the format of Node-RED's function node."""
     lines = [
         line
         for frame, line in traceback.walk_tb(error.__traceback__)

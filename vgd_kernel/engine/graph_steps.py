@@ -1,9 +1,9 @@
-"""Nodes as steps of a graph: hand one its messages, and learn all that came of them.
+"""Runs nodes as the steps of a graph, and collects the results of each step.
 
-Messages go through the node's input like any others, so taps, breakpoints and the watchdog see
-them. What it sends comes back by `GraphSteps.report`. A step ends when the node is done with each
-message and what it has queued has arrived. Nodes that answer at once take one step at a time;
-those that wait take several, told apart by the ids of their messages.
+Messages pass through the node's normal input, so taps, breakpoints and the watchdog see them. The
+node's output comes back through `GraphSteps.report`. A step ends when the node has completed every
+message and its queued output has arrived. Synchronous nodes run one step at a time; asynchronous
+nodes run several, which are distinguished by message ID.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from vgd_kernel.model.pieces import END, piece_of
 from vgd_kernel.model.registry import canonical_type
 
 _SILENT = frozenset({"batch", "csv", "debug", "join", "rbe", "sort", "split", "switch", "xml"})
-"""Types that answer at once, but do not say of every message that they are done with it."""
+"""Synchronous node types that do not report completion for every message."""
 
 
 class StepError(FlowError):
@@ -40,18 +40,17 @@ class StepError(FlowError):
     """
 
     def __init__(self, step: str, text: str) -> None:
-        """Keep who failed, and why."""
         super().__init__(text)
         self.step = step
 
 
 @dataclass(slots=True, eq=False)
 class Outcome:
-    """What came of a step.
+    """The result of a step.
 
     Attributes:
-        sent: Ports and messages, in order.
-        questions: What the node asked people.
+        sent: The ports and messages that the node sent, in order.
+        questions: The questions that the node asked users.
     """
 
     msgids: set[str]
@@ -61,7 +60,7 @@ class Outcome:
     questions: list[Question] = field(default_factory=list)
 
     def end(self, error: Exception | None = None) -> None:
-        """End the wait for it; only the first call counts."""
+        """Complete the step; only the first call has an effect."""
         if self.ended.done():
             return
         if error is None:
@@ -74,7 +73,6 @@ class GraphSteps:
     """The steps of one graph; implements `vgd_kernel.model.graphs.StepReports`."""
 
     def __init__(self, world: World, start: str) -> None:
-        """Take the run and the id of the node."""
         self._world = world
         self._start = world.nodes[start]
         self._open: defaultdict[str, list[Outcome]] = defaultdict(list)
@@ -92,11 +90,11 @@ class GraphSteps:
         return canonical_type(entry), str(entry.get("name") or "")
 
     def may_ask(self, step: str) -> bool:
-        """Tell whether a step may ask people."""
+        """Return whether a step can ask users questions."""
         return step in self._world.commons.people
 
     async def take(self, step: str, msgs: Sequence[Message]) -> Outcome:
-        """Hand messages to a node, and return what came of them.
+        """Deliver messages to a node, and return the outcome.
 
         Raises:
             StepError: The node failed, does not run, or was restarted meanwhile.
@@ -122,7 +120,7 @@ class GraphSteps:
         return outcome
 
     async def answer(self, question: Question, answer: Any) -> Outcome:
-        """Let the node that asked a question go on, and return what came of it.
+        """Resume the node that asked a question, and return the outcome.
 
         Raises:
             StepError: See `take`.
@@ -148,7 +146,7 @@ class GraphSteps:
         return outcome
 
     def _node(self, step: str) -> RunningNode:
-        """Return a running step, whose errors, questions and end are heard from now on."""
+        """Return a step's running node, and subscribe to its errors, questions and shutdown."""
         world = self._world
         node = world.nodes.get(step)
         if node is None or node.target is None:
@@ -164,12 +162,12 @@ class GraphSteps:
         return node
 
     async def _turn(self, node: RunningNode, msgs: Sequence[Message]) -> Outcome:
-        """Wait until what the node sends can be told from what it sends for others."""
+        """Wait until the node's output can be attributed to this step, then open the step."""
         msgids = {str(msg.get("_msgid")) for msg in msgs}
         others = self._open[node.id]
         while others and (other := _in_the_way(node, msgids, others)):
             await asyncio.wait((other.ended,))
-            await asyncio.sleep(0)  # it leaves when its own task has had a turn
+            await asyncio.sleep(0)  # its task needs one loop iteration to remove it
         outcome = Outcome(msgids, len(msgs), asyncio.get_running_loop().create_future())
         others.append(outcome)
         return outcome
@@ -179,14 +177,14 @@ class GraphSteps:
         outcome.end()
 
     def _after_queue(self, outcome: Outcome, passes: int = 1) -> None:
-        """End a step when the queue has come round so many times."""
+        """End a step after the given number of passes through the queue."""
         call: Callable[..., None] = outcome.end
         if passes > 1:
             call = partial(self._after_queue, outcome, passes - 1)
         self._world.fire(self._start).deliver(Soon(call, ()))
 
     def _outcome_of(self, step: str, msg: Message) -> Outcome | None:
-        """Return the open step that a message has come of."""
+        """Return the open step that caused a message."""
         outcomes, msgid = self._open[step], str(msg.get("_msgid"))
         for outcome in outcomes:
             if msgid in outcome.msgids:
@@ -200,7 +198,7 @@ class GraphSteps:
         return next((outcome for outcome in outcomes if outcome.msgids & parents), None)
 
     def report(self, step: str, port: int, msg: Message) -> None:
-        """Take a message that a step has sent, or is done with; of a stream only its end counts."""
+        """Record a message that a step sent or completed; of a stream, only the end counts."""
         piece = None if port == DONE else piece_of(msg)
         if piece is not None and piece.kind != END:
             return
@@ -240,7 +238,7 @@ class GraphSteps:
 
 
 def _in_the_way(node: RunningNode, msgids: set[str], others: list[Outcome]) -> Outcome | None:
-    """Return an open step of a node that has to end before one with these messages begins."""
+    """Return an open step that must end before a step with these messages can start."""
     waits = node.plan.builtin_type not in _SILENT and (
         (node.samples is not None and node.samples.waits)
         or getattr(node.plan.config, "defers_done", False)

@@ -1,7 +1,7 @@
-"""The guard of a sandboxed flow: decides on each path and host by the flow's `Policy`.
+"""The sandbox guard, which checks each path and host against a flow's `Policy`.
 
-A path is judged by where it leads, after symbolic links. A rule covers a file, or a folder with
-everything below it except hidden files. No rule covers the platform's state or settings.
+A path is checked after resolving symbolic links. A rule covers a file, or a folder with everything
+below it except hidden files. No rule covers the platform's state or settings.
 """
 
 # ruff: noqa: PTH111 - these functions never raise
@@ -38,12 +38,12 @@ _PLATFORM_FILES = re.compile(r"(?i)vgd\.toml|.*_cred\.json")
 
 @dataclass(frozen=True, slots=True)
 class SandboxSite:
-    """The service that tells a guard about the machine.
+    """The service that describes the machine to a guard.
 
     Attributes:
-        homes: Home directories besides that of the account.
-        protected: Files and folders of the platform's state.
-        name: Of the flow, for its output folder in a home; empty: that of the run.
+        homes: Home directories other than the account's.
+        protected: Files and folders with the platform's state.
+        name: The flow's name, for its output folder in a home directory; defaults to the run's.
     """
 
     homes: tuple[str, ...] = ()
@@ -52,14 +52,10 @@ class SandboxSite:
 
 
 class PolicyGuard(Guard):
-    """See `Guard`.
-
-    Attributes:
-        policy: What it enforces.
-    """
+    """A `Guard` that enforces a `Policy`."""
 
     def __init__(self, policy: Policy, service: Callable[[Any], Any], name: str = "") -> None:
-        """Take the policy, what finds the services of the run, and the run's name."""
+        """``service`` looks up the run's services, and ``name`` is the run's name."""
         self.policy, self.is_active = policy, policy.confined
         self._service, self._name = service, name
 

@@ -1,4 +1,4 @@
-"""Stores a list of pieces as one value for each, so that a write costs as much as the change."""
+"""Stores a list of held items as one row each, so a write costs only as much as the change."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any, cast
 from vgd_kernel.model.holding import Backlog
 
 Encode = Callable[[Any], bytes | None]
-"""Returns the bytes of a piece, or None if it cannot be stored."""
+"""Returns the bytes of an item, or None if it cannot be stored."""
 
 Changes = dict[str, bytes | None]
 
@@ -19,15 +19,18 @@ _HEAD = "-"
 
 
 def pieces_of(values: Mapping[str, Any]) -> list[Any]:
-    """Return the pieces of a stored log, in order."""
+    """Return the items of a stored log, in order."""
     return [*values.get(_HEAD, ()), *(values[key] for key in sorted(values) if key != _HEAD)]
 
 
 class HeldLog:
-    """Compares the pieces of one node with those that are stored."""
+    """Diffs one node's held items against storage, which has one row per item.
+
+    A write therefore costs only as much as the change.
+    """
 
     def __init__(self, stored: Iterable[str] = ()) -> None:
-        """Start with the keys of values that are stored, and are to be replaced."""
+        """``stored`` has the keys of existing rows, which will be replaced."""
         self._stale = set(stored)
         self._rows: deque[tuple[Any, int]] = deque()  # an item or a digest, and its number
         self._head: bytes | None = None
@@ -82,7 +85,7 @@ class HeldLog:
         write: Callable[[Any], bytes | None],
         changes: Changes,
     ) -> None:
-        """Renumber all pieces; a known one keeps its number if the order allows that."""
+        """Renumber all items; a known one keeps its number if the order allows that."""
         known = {identify(mark): number for mark, number in self._rows}
         rows: deque[tuple[Any, int]] = deque()
         last = 0

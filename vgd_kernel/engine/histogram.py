@@ -1,9 +1,4 @@
-"""A histogram of durations whose buckets grow with the value, as HdrHistogram's do.
-
-Each power of two of nanoseconds is cut into 8 buckets, so a quantile is off by at most 6.25 %,
-and microseconds to hours need some hundred buckets, of which only those that were hit take
-memory. Source: G. Tene, HdrHistogram ("log-linear" buckets).
-"""
+"""A log-linear histogram of durations."""
 
 from __future__ import annotations
 
@@ -19,11 +14,14 @@ _BITS = 4
 
 
 class Histogram:
-    """Counts of durations.
+    """A histogram of durations with log-linear buckets, as in G. Tene's HdrHistogram.
+
+    Each power of two of nanoseconds is split into 8 buckets, so a quantile is off by at most 6.25
+    %. Microseconds to hours need a few hundred buckets, and only nonempty ones use memory.
 
     Attributes:
-        counts: Number of the bucket to how many durations fell into it.
-        total: How many durations there are.
+        counts: The number of durations in each bucket.
+        total: The number of durations.
         sum_s: Their sum in seconds.
         max_s: The longest, in seconds.
     """
@@ -31,7 +29,6 @@ class Histogram:
     __slots__ = ("counts", "max_s", "sum_s", "total")
 
     def __init__(self) -> None:
-        """Start empty."""
         self.counts: dict[int, int] = {}
         self.total = 0
         self.sum_s = 0.0
@@ -62,14 +59,13 @@ class Histogram:
         return self.max_s
 
     def cumulative(self, bounds_s: Sequence[float]) -> list[int]:
-        """Return how many durations do not exceed each rising bound, and how many in all."""
+        """Return the number of durations up to each ascending bound, followed by the total."""
         counts = [0] * (len(bounds_s) + 1)
         for bucket, count in self.counts.items():
             counts[bisect_left(bounds_s, _middle_s(bucket))] += count
         return list(accumulate(counts))
 
     def copy(self) -> Histogram:
-        """Return a histogram with the same counts."""
         other = Histogram()
         other.counts, other.total = dict(self.counts), self.total
         other.sum_s, other.max_s = self.sum_s, self.max_s

@@ -1,8 +1,7 @@
-"""The hooks of one run, by name, and how they are called one after the other.
+"""Registers a run's message hooks and calls them in order.
 
-See `vgd_kernel.model.hooks` for what a hook is. Nothing on the way of a message asks whether
-there are hooks: `Interception` is put into ports and inputs when the first one is added, and
-taken out with the last.
+See `vgd_kernel.model.hooks` for the API. The hot path never checks for hooks: `Interception` is
+installed in ports and inputs when the first hook is added, and removed with the last.
 """
 
 from __future__ import annotations
@@ -33,18 +32,12 @@ class Hooks:
     """The hooks of a run."""
 
     def __init__(self, changed: Then, spawn: Spawn) -> None:
-        """Start without hooks.
-
-        Args:
-            changed: Called when there is a first hook or none any more.
-            spawn: Runs a coroutine for hooks that wait.
-        """
+        """``changed`` is called when the first hook is added or the last is removed."""
         self._changed = changed
         self._spawn = spawn
         self._added: dict[str, tuple[_Added, ...]] = {}
 
     def __bool__(self) -> bool:
-        """There is at least one hook."""
         return bool(self._added)
 
     def read_payloads(self) -> bool:
@@ -96,13 +89,10 @@ class Hooks:
         return any(label in ("", added.label) for added in self._added.get(kind, ()))
 
     def trigger(self, kind: str, event: Any, then: Then, failed: Failed) -> None:
-        """Call the hooks of a name, then go on.
+        """Call the hooks of one kind with an event, then continue.
 
-        Args:
-            kind: The name.
-            event: What they get.
-            then: Called when none halted the message; at once when none waits.
-            failed: Called with the error of the first hook that raised.
+        ``then`` is called unless a hook halts the message, synchronously if no hook waits.
+        ``failed`` gets the error of the first hook that raises.
         """
         added = self._added.get(kind)
         if added is None:

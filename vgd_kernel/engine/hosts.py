@@ -1,4 +1,4 @@
-"""The host of a run's guests (`vgd_kernel.model.guests`), and what it sees of the run."""
+"""Connects a run to the Node.js host of its community nodes (`vgd_kernel.model.guests`)."""
 
 from __future__ import annotations
 
@@ -33,14 +33,14 @@ from vgd_kernel.model.services import FlowLimits
 _LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-listener"})
 _IDLE_LOOK_S = 0.02
 _ANSWER_S = 1.0
-"""Time for the host to say whether it is idle, however soon the answer is wanted."""
+"""The minimum time that the host gets to report whether it is idle."""
 
 
 class Hosts:
-    """Makes the host when its first node starts; implements `RunView`.
+    """Creates the host when its first node starts; implements `RunView`.
 
     Attributes:
-        islands: What the host runs of the present plan.
+        islands: The part of the current plan that the host runs.
     """
 
     def __init__(
@@ -50,7 +50,7 @@ class Hosts:
         is_hooked: Callable[[], bool],
         python_target: Callable[[RunningNode], Target],
     ) -> None:
-        """Begin without a host; ``python_target`` starts Python's version of a hosted node."""
+        """``python_target`` starts the Python implementation of a hosted node."""
         self._world, self._registry = world, registry
         self._is_hooked, self._python_target = is_hooked, python_target
         self._host: Host | None = None
@@ -104,14 +104,14 @@ class Hosts:
         return self._host.admit(node.plan.config, ctx)
 
     def changed(self) -> None:
-        """Tell the host that all nodes of a start or a deployment have started."""
+        """Notify the host that a start or deployment has started all its nodes."""
         if self._host is None and self.standing_packages():
             self._host = self._registry.guests.host(self)
         if self._host is not None:
             self._host.changed()
 
     def watching_changed(self) -> None:
-        """Tell the host that taps, observers or hooks have changed."""
+        """Notify the host that taps, observers or hooks have changed."""
         if self._host is not None:
             self._host.watching_changed()
 
@@ -123,7 +123,7 @@ class Hosts:
                 await asyncio.wait_for(self._host.wait_started(), START_LIMIT_S)
 
     async def wait_idle(self, timeout_s: float | None) -> bool:
-        """Wait until the run and its host are idle; False when the time was over first."""
+        """Wait until the run and its host are idle; return False on timeout."""
         activity, now = self._world.activity, asyncio.get_running_loop().time
         until_s = math.inf if timeout_s is None else now() + timeout_s
         while await activity.wait_idle(None if timeout_s is None else until_s - now()):
@@ -143,7 +143,7 @@ class Hosts:
         return False
 
     async def close(self) -> None:
-        """End the host, after the nodes were closed and before contexts are written."""
+        """Stop the host, after the nodes have closed and before contexts are written."""
         if self._host is not None:
             await self._host.close()
 
@@ -201,7 +201,7 @@ class Hosts:
             tapped(receiver.taps, ignore)(last)
 
     def resume_parts(self, id: str, msg: Message, counts: dict[int, int]) -> None:
-        """Number what a node sends next for an input by the counts of one delivery."""
+        """Make a node number its next outputs for an input with one delivery's counts."""
         if (node := self._world.nodes.get(id)) is not None and node.part_ids is not None:
             node.part_ids.resume(msg, counts)
 

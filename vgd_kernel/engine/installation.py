@@ -29,10 +29,10 @@ async def open_installation(
 
 
 def check_outsider(config: Node, installation: Installation, ctx: Context) -> None:
-    """Keep a node outside the environment from using this machine's version of a package unseen.
+    """Check that a node outside the environment does not silently use a local package version.
 
     Raises:
-        FlowError: Its code imports a declared package.
+        FlowError: Its code imports a package that the flow declares.
     """
     if names := sorted(installation.names.intersection(_code_imports(config))):
         raise FlowError(

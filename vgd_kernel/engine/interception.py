@@ -1,9 +1,9 @@
-"""What ports and inputs do while there are hooks: every step of a message is told.
+"""Routes messages through hooks and the tracer while any are active.
 
-Without hooks none of this is on a message's way. With hooks each port's sender has other code
-(`closures.routed`) that calls `Interception.send`, and each input is bound to what `receiving`
-returns. The steps and their order are Node-RED's; see `vgd_kernel.model.hooks`. A run that
-traces goes the same way, with or without hooks (`tracer`).
+Without hooks, none of this code is on the hot path. With hooks, each port's send function is
+replaced (`closures.routed`) to call `Interception.send`, and each input is bound to the result of
+`receiving`. The steps and their order are Node-RED's; see `vgd_kernel.model.hooks`. Tracing uses
+the same mechanism, with or without hooks (`tracer`).
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from vgd_kernel.model.message import Message, clone
 
 
 class _NodeRoute:
-    """What the ports of one node hand messages to."""
+    """The `Route` of one output port while hooks are active."""
 
     __slots__ = ("_interception", "_node", "_number")
 
@@ -44,7 +44,7 @@ class _NodeRoute:
 
 
 class Interception:
-    """Tells the hooks of a run of each message."""
+    """Calls a run's hooks at each step of a message's delivery."""
 
     def __init__(
         self,
@@ -53,26 +53,18 @@ class Interception:
         reports: Reports,
         new_id: Callable[[], str],
     ) -> None:
-        """Take what a message meets.
-
-        Args:
-            nodes: The running nodes, by id.
-            hooks: Called at each step.
-            reports: Takes errors of hooks and handlers.
-            new_id: Makes message ids.
-        """
         self._nodes = nodes
         self._hooks = hooks
         self._reports = reports
         self._new_id = new_id
 
     def begin(self) -> None:
-        """Put itself into all ports."""
+        """Intercept all ports."""
         for node in self._nodes.values():
             self.connect(node)
 
     def connect(self, node: RunningNode) -> None:
-        """Put itself into the ports of a node."""
+        """Intercept the ports of one node."""
         for number, port in enumerate(node.ports):
             route: Route | None = _NodeRoute(self, node, number) if self._hooks else None
             if (tracer := self._reports.tracer) is not None:
@@ -80,7 +72,7 @@ class Interception:
             port.intercept(route)
 
     def end(self) -> None:
-        """Leave all ports."""
+        """Stop intercepting all ports."""
         for node in self._nodes.values():
             for port in node.ports:
                 port.intercept(None)
@@ -96,12 +88,9 @@ class Interception:
     def emit(
         self, node: RunningNode, outgoing: Iterable[Outgoing], *, clone_first: bool = False
     ) -> None:
-        """Send what one call of a node sends; of the messages, which have ids, the first as it is.
+        """Send the messages of one call, which already have IDs.
 
-        Args:
-            node: Who sends.
-            outgoing: What goes out, in order.
-            clone_first: Clone the first one as well.
+        All but the first are cloned; with ``clone_first``, the first is too.
         """
         source = _facts(node)
         if node.plan.dead_ends:
@@ -143,7 +132,7 @@ class Interception:
         self._hooks.trigger("preRoute", event, find, failed)
 
     def receiving(self, node: RunningNode, target: Target) -> Target:
-        """Return what the input of a node is bound to in place of its target."""
+        """Wrap a node's target in the receive hooks and the tracer."""
         if (tracer := self._reports.tracer) is not None:
             target = tracer.receiving(node, target)
         return self._hooked(node, target) if self._hooks else target
@@ -169,9 +158,9 @@ class Interception:
         return handle
 
     def _completes_itself(self, node: RunningNode) -> bool:
-        """Tell whether a node is done when its handler returns, and nothing else will say so.
+        """Return whether a node is done when its handler returns, and nothing else reports it.
 
-        The instance of a subflow is none that could be done: the nodes in it are.
+        A subflow instance never completes; the nodes inside it do.
         """
         if node.type.startswith("subflow:"):
             return False
@@ -180,7 +169,7 @@ class Interception:
         return not (waits or heard or getattr(node.plan.config, "defers_done", False))
 
     def complete(self, node: RunningNode, msg: Message, error: str | BaseException | None) -> None:
-        """Tell that a node is done with a message, or failed on it."""
+        """Notify the hooks that a node completed a message or failed on it."""
         event = CompleteEvent(msg, _facts(node), error)
         self._hooks.trigger("onComplete", event, _nothing, self._failed(node))
 
@@ -202,4 +191,4 @@ def _facts(node: RunningNode) -> HookNode:
 
 
 def _nothing() -> None:
-    """Go on with nothing."""
+    """Do nothing."""

@@ -1,4 +1,4 @@
-"""Which tabs run in Node-RED's runtime, and which of their nodes stay in Python. Pure.
+"""Decides which tabs run in Node-RED's runtime, and which of their nodes stay in Python.
 
 A tab with a community node is an *island*, and so is every tab that shares links, connections or
 the global context with one. Node-RED's own code runs the core nodes of an island. A node stays in
@@ -39,7 +39,7 @@ _CONTEXT = re.compile(r"\b(?:flow|global)(?:Context)?\b")
 
 
 class TabEngine(NamedTuple):
-    """What runs a tab, and a sentence that says why."""
+    """The engine that runs a tab, and a sentence with the reason."""
 
     engine: Literal["python", "node-red"]
     reason: str
@@ -47,14 +47,14 @@ class TabEngine(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Promises:
-    """What a run does for core nodes that Node-RED would not.
+    """Guarantees that a run gives its core nodes, and that Node-RED would not.
 
     Attributes:
         is_confined: A sandbox guards them, so only community nodes run in Node.js.
-        keeps_state: What they hold outlives the run.
+        keeps_state: Their held messages outlive the run.
         is_deployed: MQTT is acknowledged after checkpoints, and requests have circuit breakers.
         has_folder: Their paths are resolved through a `FlowFolder`.
-        guards_code: Functions may not reach files.
+        guards_code: Functions may not access files.
         has_virtual_time: Timers follow the clock of a test.
     """
 
@@ -79,7 +79,7 @@ class Islands:
     hosted: frozenset[str] = frozenset()
 
     def engines(self, plan: Plan) -> dict[str, TabEngine]:
-        """Return what runs each tab."""
+        """Return the engine of each tab."""
         python = TabEngine("python", "Nothing on this tab needs Node-RED's runtime.")
         tabs = {id: python for id, each in plan.flow.containers.items() if each.parent is None}
         return tabs | {id: TabEngine("node-red", why) for id, why in self.reasons.items()}
@@ -199,7 +199,7 @@ def _names_context(entry: Entry) -> bool:
 
 
 def _users(plan: Plan, node: NodePlan) -> list[NodePlan]:
-    """Return the nodes that use a config node; any other node stands for itself."""
+    """Return the nodes that use a config node; for any other node, the node itself."""
     if not _is_config(node):
         return [node]
     return [n for n in plan.nodes.values() if n is not node and node.id in n.entry.values()]

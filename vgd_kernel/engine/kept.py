@@ -1,4 +1,4 @@
-"""Values that were shown in part and may be asked for: the newest, within a bound of memory."""
+"""Memory-bounded buffers that evict their oldest items."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from vgd_kernel.engine.sizes import estimated_bytes
 from vgd_kernel.model.errors import FlowError
 
 MOST_VALUES = 5_000
-"""As many as a debug panel lists."""
+"""The number of entries that the debug panel lists."""
 
 MOST_BYTES = 64 * 1024 * 1024
 
@@ -19,20 +19,22 @@ Path = Sequence[str | int]
 
 
 class KeptValues:
-    """Numbers values and finds them again. What is kept must not be changed by others."""
+    """Caches previewed values by number, so that a client can request the rest of them.
+
+    Cached values must not be modified.
+    """
 
     def __init__(self, ref_offset: int = 0) -> None:
-        """Keep nothing; numbers begin after ``ref_offset``."""
+        """Numbers start after ``ref_offset``."""
         self._values: OrderedDict[int, tuple[Any, int]] = OrderedDict()
         self._numbers = itertools.count(ref_offset + 1)
         self._bytes = 0
 
     def __len__(self) -> int:
-        """Return how many are kept."""
         return len(self._values)
 
     def keep(self, value: Any) -> int:
-        """Keep a value and return its number; the oldest ones go when there is no room."""
+        """Cache a value and return its number, evicting the oldest values if necessary."""
         number, size = next(self._numbers), estimated_bytes(value)
         self._values[number] = (value, size)
         self._bytes += size
@@ -43,10 +45,10 @@ class KeptValues:
         return number
 
     def find(self, number: int, path: Path = ()) -> Any:
-        """Return a kept value, or the part of it at a path of keys and indices.
+        """Return a cached value, or the part of it at a path of keys and indices.
 
         Raises:
-            FlowError: It is not kept any more, or has no such part.
+            FlowError: It was evicted, or has no such part.
         """
         if number not in self._values:
             raise FlowError(

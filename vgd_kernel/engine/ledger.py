@@ -1,10 +1,10 @@
-"""What changed of a run's states and contexts, for what keeps them beyond the process.
+"""Tracks changes to a run's node states and contexts, so that they can be persisted.
 
-Nodes change their state in place, so each look encodes the states and compares digests; of the
-context stores only those keys are looked at that were set, or handed out as containers, since the
-last look (all of them with ``whole``). The hot path pays one dictionary write per set.
+Nodes modify their state in place, so each scan encodes the states and compares digests. In context
+stores, a scan covers only the keys that were set, or read as containers, since the previous scan
+(all keys with ``whole``). The hot path pays one dictionary write per set.
 
-In a run with `Custody`, held and pending messages are stored piece by piece (`held_log`).
+In a run with `Custody`, held and pending messages are stored one row each (`HeldLog`).
 """
 
 from __future__ import annotations
@@ -25,52 +25,52 @@ from vgd_kernel.model.network import HttpResponse
 logger = logging.getLogger(__name__)
 
 Key = tuple[str, str, str]
-"""Store, scope and top-level key of a value; `STATES` and `ENTRIES` stand as stores too."""
+"""The store, scope and top-level key of a value. The pseudo-stores below also appear as stores."""
 
 STATES = ":state"
-"""Instead of a store: the scope is a node, the value one of its state."""
+"""A pseudo-store: the scope is a node, and the value is part of its state."""
 
 ENTRIES = ":entry"
-"""Instead of a store: the scope is a node, the value the fingerprint of its entry."""
+"""A pseudo-store: the scope is a node, and the value is the fingerprint of its entry."""
 
 LOGS = ":log"
-"""Instead of a store: the scope is a node or one of the run's own logs, the value one piece."""
+"""A pseudo-store: the scope is a node or one of the run's logs, and the value is one item."""
 
 MODES = ":mode"
-"""Instead of a store: the scope is a node, the value the mode that its log was written in."""
+"""A pseudo-store: the scope is a node, and the value is the mode in which its log was written."""
 
 MOST_BYTES = 8 * 1024 * 1024
-"""A longer value is not kept: it would be written again at every change."""
+"""Larger values are not saved, because every change would rewrite them in full."""
 
 
 class OversizeError(ValueError):
-    """A value is longer than `MOST_BYTES`; who encodes may say so before all is encoded."""
+    """A value exceeds `MAX_BYTES`; an encoder may raise this before it finishes."""
 
 
 _UNKEPT = -1
-"""Digest of what is not kept; Python's own hashes are never -1."""
+"""The digest of an unsaved value; Python's hashes are never -1."""
 
 
 class Keeper(Protocol):
-    """Keeps the states and memory contexts of one run beyond it.
+    """Persists the node states and memory contexts of one run.
 
     Attributes:
-        snapshot: What was kept, in the form of `Run.snapshot`; None when there was nothing.
+        snapshot: The saved data in the format of `Run.snapshot`; None if there was none.
     """
 
     snapshot: Mapping[str, Any] | None
 
     def begin(self, contexts: Contexts) -> None:
-        """Keep these from now on; called before the nodes start."""
+        """Start persisting these contexts; called before the nodes start."""
 
     async def flush_state(self, node: str, names: Iterable[str]) -> None:
-        """Keep some values of a node's state now."""
+        """Save some values of a node's state now."""
 
     async def unsaved(self) -> list[Key]:
         """Return the values that would not outlive the run."""
 
     async def end(self) -> None:
-        """Keep what changed last; called when the run has stopped."""
+        """Save the last changes; called when the run has stopped."""
 
 
 def _warn(text: str) -> None:
@@ -78,7 +78,7 @@ def _warn(text: str) -> None:
 
 
 class Ledger:
-    """Finds what changed since the last look."""
+    """Finds the values that changed since the previous scan."""
 
     def __init__(
         self,
@@ -90,19 +90,19 @@ class Ledger:
         tell: Callable[[str], object] = _warn,
         encode_piece: Callable[[Any], bytes] | None = None,
     ) -> None:
-        """Watch the states and the stores that no backend keeps.
+        """Track the node states and the stores without a backend.
 
         Args:
-            contexts: What is watched.
-            encode: Turns a value into bytes; ValueError when it has none.
-            known: What is kept already; what of it is no more shows as deleted.
-            volatile: Names of stores that are not kept.
-            tell: Gets a sentence, once for each value that cannot be kept.
-            encode_piece: Like ``encode``, for held messages that it refuses, such as tables.
+            contexts: The contexts to track.
+            encode: Serializes a value, or raises ValueError.
+            known: The values already saved; those that no longer exist are reported as deleted.
+            volatile: The names of stores that are not saved.
+            tell: Logs a warning, once for each value that cannot be saved.
+            encode_piece: A fallback for held messages that ``encode`` rejects, such as tables.
         """
         self._say = tell
         self._encode_piece = encode_piece
-        self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or why it has none
+        self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or the error
         self._contexts = contexts
         self._encode = encode
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
@@ -128,10 +128,9 @@ class Ledger:
         return mark
 
     def changes(self, *, whole: bool = False) -> Iterator[tuple[Key, bytes | None]]:
-        """Yield what changed, None for what is no more. The run may go on between two of them.
+        """Yield the changed values, with None for deleted ones. The run may advance in between.
 
-        Args:
-            whole: Look at everything, changed in whichever way.
+        ``whole`` scans every value, however it was modified.
         """
         marked, self._marked = self._marked, {}
         if whole:
@@ -176,7 +175,7 @@ class Ledger:
         return PENDING in self._logs
 
     def in_flight(self) -> tuple[dict[Key, bytes | None], bool]:
-        """Return what completes `changes` to a checkpoint, and whether all open work is in it."""
+        """Return the rows that make `changes` a checkpoint, and whether they cover all work."""
         custody = self._contexts.custody
         assert custody is not None, "only a run with custody has checkpoints"
         pieces, is_complete = custody.pending()
@@ -240,7 +239,7 @@ class Ledger:
             return self._encode(placeholder(piece, str(error))) if isinstance(piece, dict) else None
 
     def changes_of(self, node: str, names: Iterable[str]) -> Iterator[tuple[Key, bytes | None]]:
-        """Yield what changed of some values of one node's state; the others are not looked at."""
+        """Yield the changes to the named values of one node's state."""
         state = self._contexts.states.get(node, {})
         for name in names:
             yield from self._changed((STATES, node, name), state.get(name, UNDEFINED))
@@ -248,7 +247,7 @@ class Ledger:
             yield from self._changed((ENTRIES, node, ""), self._contexts.fingerprint(node))
 
     def values_of(self, keys: Iterable[Key]) -> tuple[dict[Key, bytes | None], dict[Key, str]]:
-        """Return values of stores, changed or not, and why those that are left out are."""
+        """Return encoded store values, changed or not, and the reasons for those that failed."""
         batch: dict[Key, bytes | None] = {}
         refusals = {}
         for key in keys:
@@ -295,7 +294,7 @@ class Ledger:
         return None
 
     def _encoded_pieces(self, key: Key, pieces: list[Any]) -> bytes | None:
-        """Return the bytes of what a node holds, without the pieces that have none."""
+        """Encode a node's held items, skipping those that cannot be encoded."""
         kept = []
         for piece in map(_without_responses, pieces):
             try:
@@ -314,7 +313,7 @@ class Ledger:
             self._say(f"Could not save {what} in {where}: {why}")
 
     def unsaved(self) -> list[Key]:
-        """Return the values that could not be kept at the last look, and the volatile ones."""
+        """Return the values that the last scan could not save, and the volatile ones."""
         refused = [key for key in self._told if key not in self._digests or key[2] == HELD]
         return refused + [
             (name, scope, key)
@@ -325,7 +324,7 @@ class Ledger:
         ]
 
     def undo(self, keys: Iterable[Key]) -> None:
-        """Take changes back that could not be kept; the next look finds them again."""
+        """Mark values whose write failed, so that the next scan yields them again."""
         failed: dict[str, list[str]] = {}
         for key in keys:
             if key[0] == LOGS:
@@ -338,13 +337,13 @@ class Ledger:
             self._logs.setdefault(name, HeldLog()).invalidate(names)
 
     def everything(self) -> dict[Key, bytes]:
-        """Return all that is there now, and take it for kept."""
+        """Return all current values, and treat them as saved."""
         self._digests.clear()
         return {key: data for key, data in self.changes(whole=True) if data is not None}
 
 
 def _without_responses(value: Any, depth: int = 3) -> Any:
-    """Return a piece without the ``res`` of its messages, which ends with the process."""
+    """Return an item without the ``res`` of its messages, which cannot outlive the process."""
     if depth and type(value) is list:
         return [_without_responses(item, depth - 1) for item in value]
     if depth and type(value) is dict:
@@ -357,7 +356,7 @@ def _without_responses(value: Any, depth: int = 3) -> Any:
 
 
 def to_snapshot(values: Mapping[Key, Any]) -> dict[str, Any]:
-    """Return kept values (decoded) in the form of `Run.snapshot`."""
+    """Convert decoded saved values to the format of `Run.snapshot`."""
     snapshot: dict[str, Any] = {"version": 2, "states": {}, "entries": {}, "contexts": {}}
     logs: dict[str, dict[str, Any]] = {}
     for (store, scope, key), value in values.items():

@@ -1,13 +1,13 @@
-"""Bounds of the queue, per flow and for the whole run, at no cost while they are kept.
+"""Queue limits and backpressure, per flow and per run, at no cost while within the limits.
 
-The scheduler compares the length of its queue with `Limits.check_at` once per chunk and slice,
-nothing else. Only when it is longer, the queue is counted by flow; what is counted says how much
-longer it may grow until the next count. So a limit is kept to within a chunk (for limits below
-512: to within a quarter), or an eighth of what all flows of the run have queued.
+The scheduler only compares its queue length with `Limits.check_at`, once per chunk and slice. When
+the queue is longer, it is counted by flow, and the counts determine the next threshold. A limit is
+therefore accurate to one chunk (a quarter of the limit, below 512), or to an eighth of the run's
+whole queue.
 
-Above all stands the fuse of the run: when more is queued than `RunOptions.most_queued`, the flow
-that has the most is given up, whatever its policy, and its node with the longest queue fails. So
-a loop that doubles its messages ends, with a name, before the memory does.
+The run's *fuse* overrides every policy: when more than `RunOptions.most_queued` messages are
+queued, those of the fullest flow are dropped, and its node with the longest queue fails. A loop
+that multiplies messages thus ends with a named error before memory runs out.
 """
 
 from __future__ import annotations
@@ -30,37 +30,37 @@ from vgd_kernel.model.message import Message
 NEVER = sys.maxsize
 
 FUSE = "fuse"
-"""Stands for a policy when the run has too much queued."""
+"""The pseudo-policy that applies when the whole run has too many messages queued."""
 
 MOST_PER_CHUNK = 128
-"""Deliveries between two looks at the length of the queue, where limits are not small."""
+"""Deliveries between two checks of the queue length, unless a limit is small."""
 
 Owner = Callable[[Target], RunningNode | None]
 GiveUp = Callable[[RunningNode, QueueFullError, Message], None]
 
 
 class Limits:
-    """The loads of a run.
+    """Enforces the queue limits of a run's flows.
 
     Attributes:
-        check_at: Entries of the queue (two a delivery) from which on `check` must be called.
-        recheck_at: Deliveries from the start of the run from which on it must be called, too.
-        chunk: Most deliveries between two looks at ``check_at``.
-        owner: Finds the node that a target belongs to.
-        look: Makes the scheduler call `check` now, unless it is in a slice, which ends so.
+        check_at: The queue length (two entries per delivery) above which `check` must be called.
+        recheck_at: The total number of deliveries above which it must also be called.
+        chunk: The maximum number of deliveries between comparisons with ``check_at``.
+        owner: Returns the node that owns a target.
+        look: Makes the scheduler call `check` now, unless a slice is running and will do so.
     """
 
     def __init__(
         self, flow: Expanded, default: QueueLimit, most_queued: int, owner: Owner, give_up: GiveUp
     ) -> None:
-        """Read the limits of tabs.
+        """Read the limits of the tabs.
 
         Args:
             flow: The expanded document.
-            default: Limit of tabs that say nothing, or something wrong.
-            most_queued: The fuse of the run, in deliveries.
-            owner: Finds the node that a target belongs to.
-            give_up: Told of the node that fails, why, and its last message that was dropped.
+            default: The limit of tabs that set none, or an invalid one.
+            most_queued: The run's fuse, in deliveries.
+            owner: Returns the node that owns a target.
+            give_up: Called with the failing node, the error and its last dropped message.
         """
         self._default = default
         self._most_queued = most_queued
@@ -68,14 +68,14 @@ class Limits:
         self._give_up = give_up
         self.look: Callable[[], None] = lambda: None
         self._concerns = Concerns()
-        self._unseen = 0  # sources that went on without a look at their load, since it was counted
-        self._free = 0  # how many may do so: none while the queue is counted again and again
+        self._unseen = 0  # sends allowed without a check since the last count
+        self._free = 0  # how many are allowed: none while the queue is being recounted
         self._loads: dict[str, Load] = {}
         self._tabs: dict[str, Load] = {}
         self.configure(flow)
 
     def configure(self, flow: Expanded) -> None:
-        """Read the limits again, after the flow changed; the loads stay."""
+        """Reread the limits after the flow changed; the loads are preserved."""
         self._flow = flow
         self._tabs.clear()
         for id in flow.containers:
@@ -100,7 +100,7 @@ class Limits:
         return found
 
     def has_room(self, container: str) -> bool:
-        """Tell whether sources in a container may go on."""
+        """Return whether the sources in a container may send."""
         if self._unseen < self._free and not self._concerns.count:
             self._unseen += 1
             return True
@@ -108,11 +108,11 @@ class Limits:
         load.asked += 1
         if load.queued + load.in_flight + load.asked + self._unseen > load.limit.limit:
             load.asked = 0
-            self.look()  # what was sent since the last look may have filled it
+            self.look()  # messages sent since the last check may have filled it
         return load.has_room
 
     async def room(self, container: str) -> None:
-        """Wait until sources in a container may go on; what they have just sent is counted."""
+        """Wait until the sources in a container may send, counting what they just sent."""
         await asyncio.sleep(0)  # it is handled meanwhile
         if not self.has_room(container):
             await self.of(container).room(in_flight=handling.get() is not None)
@@ -137,7 +137,7 @@ class Limits:
         self._free = self._smallest
 
     def quiet(self) -> None:
-        """Take note that the queue is empty."""
+        """Reset the counts, because the queue is empty."""
         self._unseen = 0
         if self.recheck_at != NEVER:
             for load in self._recount([], {}):
@@ -145,11 +145,9 @@ class Limits:
             self._watch_from_here()
 
     def check(self, queue: list[Any], handled: int) -> None:
-        """Count the queue, and act on flows that are over their limit; between slices only.
+        """Count the queue and apply the policy of each flow over its limit; between slices only.
 
-        Args:
-            queue: Targets and items in turn; what is given up is taken out.
-            handled: Deliveries since the start of the run.
+        Dropped messages are removed from ``queue``. ``handled`` is the run's total of deliveries.
         """
         loads = {target: self._load(target) for target in set(queue[::2])}
         for load in self._recount(queue, loads):
@@ -173,7 +171,7 @@ class Limits:
         return None if node is None else self.of(node.plan.container)
 
     def _recount(self, queue: list[Any], loads: dict[Target, Load | None]) -> list[Load]:
-        """Count what is queued per flow; return the flows that have something or are full."""
+        """Count the queue by flow; return the flows that have queued messages or are full."""
         self._unseen = 0
         for load in self._loads.values():
             load.queued = load.asked = 0

@@ -1,9 +1,8 @@
-"""From which message and node a message comes.
+"""Message lineage: records the node and the parent message that created each message ID.
 
-A message keeps its ``_msgid`` while nodes hand it on, so a hop tells nothing new and costs
-nothing here. Only where a node makes a new id (split, a function that returns a new message, a
-source) the id is noted with the node and the message that it was handling: some 0.3 us, in a
-bounded ring. Which nodes a message passed with one id, a recording tells (`Recording.path`).
+A message keeps its ``_msgid`` from hop to hop, so hops cost nothing here. Only when a node creates
+an ID (split, a source, a function that returns a new message) is it recorded in a ring buffer,
+which takes about 0.3 us. For the nodes that one ID passed through, see `Recording.path`.
 """
 
 from __future__ import annotations
@@ -22,17 +21,16 @@ from vgd_kernel.engine.watchdog import Watch
 from vgd_kernel.model.message import Message
 
 handling: ContextVar[tuple[RunningNode, Message] | None] = ContextVar("handling", default=None)
-"""What an asynchronous handler handles, in its task."""
+"""The node and message of the asynchronous handler that runs in the current task."""
 
 
 @dataclass(frozen=True, slots=True)
 class Ancestor:
-    """Where one message id comes from.
+    """The origin of one message ID.
 
     Attributes:
-        msgid: The id.
-        node: Id of the node that made it; empty when it came from outside.
-        parent: Id of the message that the node was handling; empty when it was handling none.
+        node: The ID of the node that created it; empty if it came from outside.
+        parent: The ID of the message that the node was handling, if any.
     """
 
     msgid: str
@@ -41,14 +39,14 @@ class Ancestor:
 
 
 _Origin = tuple[RunningNode | None, str]
-"""Who makes ids just now, and the id of the message that it handles."""
+"""The node that is creating IDs now, and the ID of the message that it is handling."""
 
 
 class Lineage:
-    """Notes who makes message ids in a run.
+    """Records the origins of a run's message IDs.
 
     Attributes:
-        new_id: Returns a fresh id, and notes where it comes from.
+        new_id: Returns a new ID and records its origin.
     """
 
     def __init__(
@@ -59,26 +57,18 @@ class Lineage:
         current: Callable[[], tuple[Target, Any] | None],
         owner: Callable[[Target], RunningNode | None],
     ) -> None:
-        """Note the newest ids.
-
-        Args:
-            ids: Fresh ids.
-            size: How many are remembered.
-            watch: Shows at which delivery the queue is.
-            current: Returns what the queue is handling.
-            owner: Finds the node that a target belongs to.
-        """
+        """Record the newest ``size`` IDs; ``current`` returns the delivery being handled."""
         self._ids = ids
         self._size = size
         self._current = current
         self._owner = owner
-        self._made: deque[Any] = deque(maxlen=3 * size)  # id, node and parent in turn
+        self._made: deque[Any] = deque(maxlen=3 * size)  # flat (id, node, parent) triples
         self._origin, self.new_id = self._compiled(watch)
 
     def _compiled(self, watch: Watch) -> tuple[Callable[[], _Origin], Callable[[], str]]:
-        """Return what tells the origin of an id that is made now, and `new_id`.
+        """Return a function that finds the current origin, and `new_id`.
 
-        A handler is looked up once, when it makes its first id.
+        A handler is looked up once, when it creates its first ID.
         """
         running, next_id, note = watch.running, self._ids.__next__, self._made.extend
         entries: Any = None
@@ -95,7 +85,7 @@ class Lineage:
             return known
 
         def new_id() -> str:
-            # `origin`, written out: it is called for each message that a function makes
+            # `origin` is inlined, because this runs for each message that a function creates
             id = next_id()
             if (
                 running
@@ -110,9 +100,9 @@ class Lineage:
         return origin, new_id
 
     def new_ids(self) -> Callable[[int], list[str]]:
-        """Return what makes so many fresh ids, which come from what is handled now.
+        """Return a function that creates IDs in bulk, which is much cheaper than one by one.
 
-        Much cheaper than one by one.
+        Their origin is the delivery being handled now.
         """
         node, parent = self._origin()
 
@@ -126,7 +116,7 @@ class Lineage:
         return make
 
     def source_id(self, node: RunningNode) -> str:
-        """Return the id of a message that a node sends on its own; half the price."""
+        """Return an ID for a message without a parent, at half the cost of `new_id`."""
         id = next(self._ids)
         self._made.extend((id, node, ""))
         return id
@@ -145,10 +135,7 @@ class Lineage:
         return self._owner(target), item.get("_msgid", "") if isinstance(item, dict) else ""
 
     def of(self, msgid: str) -> tuple[Ancestor, ...]:
-        """Return where an id comes from: itself, its parent, and so on to what came from outside.
-
-        It ends where the ring has forgotten.
-        """
+        """Return the origins of an ID and its ancestors, as far as the ring buffer has them."""
         made = {
             id: (node, parent) for id, node, parent in zip(*[iter(self._made)] * 3, strict=True)
         }

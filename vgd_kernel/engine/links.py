@@ -1,8 +1,7 @@
-"""Calls of link in nodes: finding the node, and the way back to who called.
+"""Link calls: finds the target link in node, and returns messages to the caller.
 
-Source: Node-RED, ``linkcallTargets`` in ``nodes/index.js``: a target is an id; or, when it is
-chosen while the flow runs, the name of a link in node of the same tab, else of one outside of
-subflows, when there is exactly one.
+Source: Node-RED, ``linkcallTargets`` in ``nodes/index.js``. A target is an ID. A dynamic target may
+also be the unique name of a link in node on the same tab, or else outside of subflows.
 """
 
 from __future__ import annotations
@@ -20,19 +19,18 @@ LINK_IN = "link in"
 """Type of the nodes that can be called."""
 
 Answer = Callable[[str, Message], None]
-"""``(id of the call, message)``: takes a message that came back."""
+"""Receives a returned message as ``(call ID, message)``."""
 
 
 class Links:
-    """The link in nodes of a run, and who waits for messages to come back."""
+    """The link in nodes of a run, and the callers that wait for returned messages."""
 
     def __init__(self, plan: Plan, nodes: Mapping[str, RunningNode]) -> None:
-        """Note the link in nodes by name."""
         self._answers: dict[str, Answer] = {}
         self.update(plan, nodes)
 
     def update(self, plan: Plan, nodes: Mapping[str, RunningNode]) -> None:
-        """Note the link in nodes of another plan; nodes that wait for answers still do."""
+        """Index the link in nodes of a new plan; callers that still exist stay registered."""
         self._nodes = nodes
         self._containers = plan.flow.containers
         self._named: dict[str, list[RunningNode]] = {}
@@ -42,12 +40,9 @@ class Links:
                 self._named.setdefault(node.name or node.id, []).append(node)
 
     def find(self, target: Any, container: str, *, by_name: bool) -> RunningNode:
-        """Return the link in node that a call means.
+        """Return the link in node with an ID or, with ``by_name``, a name.
 
-        Args:
-            target: Id or name.
-            container: Tab or subflow instance of who calls.
-            by_name: The target may be a name.
+        ``container`` is the caller's tab or subflow instance.
 
         Raises:
             UnknownNodeError: There is none, or several have the name.
@@ -75,11 +70,11 @@ class Links:
         return container is not None and container.parent is not None
 
     def register(self, caller: str, answer: Answer) -> None:
-        """Note who takes the messages that come back to a node."""
+        """Set the handler for messages that return to a caller."""
         self._answers[caller] = answer
 
     def give_back(self, caller: str, call: str, msg: Message) -> bool:
-        """Hand a message back to the node that called; False when there is no such node."""
+        """Return a message to its caller; the result is False if there is no such caller."""
         answer = self._answers.get(caller)
         if answer is None:
             return False

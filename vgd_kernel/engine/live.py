@@ -1,11 +1,12 @@
-"""Live frames: what changed in a run since the last frame, for a canvas beside it.
+"""Live frames: the changes in a run since the previous frame, for display on a canvas.
 
-A frame is a JSON object ``{"kind": "live", "nodes": {ID: {...}}, "events": [...]}`` that holds
-only nodes whose counters or status changed, and costs no more than that (`tally`). About once a
-second it also holds ``"metrics": {ID: {...}}`` (see `NodeMetrics`) of the nodes whose metrics
-changed. Of large values a frame holds the beginning (`preview`) and a number, ``ref``, by which the
-rest is asked for (`KeptValues`).
-``"engines": {TAB: {"engine", "reason"}}`` replaces what was known of `Run.engines`.
+A frame is a JSON object ``{"kind": "live", "nodes": {ID: {...}}, "events": [...]}``. It lists only
+the nodes whose counters or status changed, and its cost is proportional to those
+(`CounterTracker`). About once a second it also has ``"metrics": {ID: {...}}`` (`NodeMetrics`) for
+the nodes whose metrics changed. A large value is sent as a `preview` with a ``ref`` number, by
+which the client requests the rest (`ValueCache`). ``"engines": {TAB: {"engine", "reason"}}``
+replaces the previous `Run.engines`.
+
 The kernel's widget and the server's WebSocket send the same frames, at most `FRAMES_PER_SECOND`.
 """
 
@@ -25,30 +26,27 @@ from vgd_kernel.model.preview import preview
 from vgd_kernel.model.status_texts import shown_status
 
 FRAMES_PER_SECOND = 20
-"""Enough for the eye, and a bound on the work of a browser."""
+"""Fast enough to look smooth, while limiting the browser's work."""
 
 MAX_EVENTS = 100
-"""Debug messages in one frame; of more the oldest are left out and counted in ``dropped``."""
+"""Debug messages per frame; older ones are omitted and counted in ``dropped``."""
 
 MAX_LOGS = 100
 """Other events in one frame: a flood of messages must not hide an error."""
 
 FEW = 10
-"""With more events in a frame less is shown of each, so that a frame stays small."""
+"""With more events than this in a frame, previews are shortened to keep the frame small."""
 
 
 class LiveFrames:
-    """Collects the events of a run and makes frames. All calls on the run's loop."""
+    """Collects a run's events and builds frames. Use it only on the run's loop."""
 
     def __init__(
         self, run: Run, values: KeptValues, more: Callable[[bool], dict[str, Any]] | None = None
     ) -> None:
         """Observe a run until `close`.
 
-        Args:
-            run: The run.
-            values: Keeps what is shown in part.
-            more: Returns what else a frame holds because it changed, or all of it (True).
+        ``more`` returns additional frame fields: the changed ones, or all if it is passed True.
         """
         self._more = more or (lambda whole: {})
         self._run = run
@@ -78,11 +76,7 @@ class LiveFrames:
         self._arrived += 1
 
     def next_frame(self, *, whole: bool = False) -> dict[str, Any] | None:
-        """Return what changed since the last call, None when nothing did.
-
-        Args:
-            whole: Return every node, for a canvas that has just come.
-        """
+        """Return the changes since the last call, or None; ``whole`` includes every node."""
         changed = self._tally.look()
         counters, statuses = self._tally.counts, self._run.statuses()
         changed.update(counters if whole else (id for id in self._restated if id in counters))
@@ -104,7 +98,7 @@ class LiveFrames:
         return frame
 
     def _next_events(self) -> tuple[list[dict[str, Any]], int]:
-        """Return the events since the last call, and how many more there were."""
+        """Return the events since the last call, and the number that were omitted."""
         found = [event for _, event in sorted((*self._messages, *self._logs), key=itemgetter(0))]
         dropped = self._arrived - len(found)
         self._messages.clear()
@@ -134,7 +128,7 @@ class LiveFrames:
         return event.to_json()
 
     def _next_metrics(self, changed: Set[str], *, whole: bool) -> dict[str, Any]:
-        """Return the metrics of nodes that get or send messages, and once more when none do."""
+        """Return the metrics of active nodes, and once more after they become inactive."""
         self._moving.update(changed)
         self._looks += 1
         if not whole and self._looks % FRAMES_PER_SECOND:
@@ -147,7 +141,6 @@ class LiveFrames:
         return {id: found.to_json() for id, found in metrics.items()}
 
     def close(self) -> None:
-        """Stop observing."""
         self._forget()
         self._tally.close()
 

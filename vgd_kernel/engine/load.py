@@ -13,30 +13,29 @@ logger = logging.getLogger(__name__)
 
 
 class Concerns:
-    """Why sources of a run have to look at the loads: ``count`` full flows and messages in flight.
+    """Counts a run's full flows and in-flight messages, so that sources can skip checks.
 
-    While there are none, and the queue is short, every flow has room.
+    While the count is 0 and the queue is short, every flow has room.
     """
 
     __slots__ = ("count",)
 
     def __init__(self) -> None:
-        """Start with none."""
         self.count = 0
 
 
 class Load:
-    """The load of one flow.
+    """The backlog of one flow (tab), and the backpressure on its sources.
 
     Attributes:
-        id: Id of the tab; empty for config nodes on no tab.
-        limit: How much may wait, and what happens when more does.
-        queued: Deliveries in the queue when they were last counted.
-        asked: How often sources asked for room since, which they do after each message.
-        in_flight: Messages in the hands of asynchronous handlers, exact.
-        dropped: Messages that were given up, since the start of the run.
-        full: The limit was passed, and half of it is not yet worked off.
-        pressed: How many wires to other processes cannot take more.
+        id: The ID of the tab; empty for global config nodes.
+        limit: The maximum backlog, and the policy when it is exceeded.
+        queued: The number of queued deliveries at the last count.
+        asked: The number of room checks since then; sources make one after each message.
+        in_flight: The exact number of messages in asynchronous handlers.
+        dropped: The number of messages dropped since the run started.
+        full: The limit was exceeded, and the backlog has not yet drained to half of it.
+        pressed: The number of wires to other processes that cannot accept more.
     """
 
     __slots__ = (
@@ -45,7 +44,7 @@ class Load:
     )  # fmt: skip
 
     def __init__(self, id: str, limit: QueueLimit, concerns: Concerns) -> None:
-        """Start with nothing waiting; ``concerns`` are those of all flows of the run."""
+        """``concerns`` is shared by all flows of the run."""
         self._concerns = concerns
         self.id = id
         self.limit = limit
@@ -60,16 +59,16 @@ class Load:
 
     @property
     def over(self) -> int:
-        """How many messages there are above the limit, at most 0 when it is kept."""
+        """The number of messages above the limit; 0 or negative while within it."""
         return self.queued + self.in_flight - self.limit.limit
 
     @property
     def has_room(self) -> bool:
-        """Sources may go on: the flow is not full, or its policy is not to wait."""
+        """Whether sources may send: the flow is not full, or its policy is not ``wait``."""
         return not self.full or self.limit.policy != "wait"
 
     def begin(self) -> bool:
-        """Take one message into the hands of an asynchronous handler.
+        """Count a message that an asynchronous handler starts processing.
 
         Returns:
             False when the message is to be dropped; it is counted.
@@ -95,14 +94,14 @@ class Load:
         return True
 
     def end(self) -> None:
-        """Take one message from the hands of an asynchronous handler."""
+        """Count a message that an asynchronous handler has finished."""
         self.in_flight -= 1
         self._concerns.count -= 1
         if self.full:
             self.settle()
 
     def fill(self) -> bool:
-        """Note that the limit is passed; tell whether that is news."""
+        """Mark the flow as full; return False if it already was."""
         if self.full:
             return False
         self.full = True
@@ -112,7 +111,7 @@ class Load:
         return True
 
     def settle(self) -> None:
-        """Let sources go on when half of the limit is worked off."""
+        """Resume the sources once the backlog has drained to half of the limit."""
         below = self.queued + self.in_flight <= self.limit.limit // 2
         if self.full and below and not self.pressed:
             self.full = False
@@ -139,10 +138,9 @@ class Load:
         return ease
 
     def listen(self, call: Callable[[bool], None]) -> Callable[[], None]:
-        """Call with False when sources must pause, with True when they may go on.
+        """Call with False when sources must pause and True when they may resume.
 
-        Returns:
-            What ends that.
+        Return an unsubscribe function.
         """
         self._listeners = (*self._listeners, call)
 
@@ -152,10 +150,9 @@ class Load:
         return forget
 
     async def room(self, *, in_flight: bool = False) -> None:
-        """Wait until sources may go on.
+        """Wait until sources may send.
 
-        Args:
-            in_flight: An asynchronous handler waits; its own message is not to keep it waiting.
+        An asynchronous handler passes ``in_flight``, so that its own message does not block it.
         """
         self.in_flight -= in_flight
         try:

@@ -1,9 +1,9 @@
-"""Context values on loan to Node.js; the other end is the community feature's ``contexts.js``.
+"""Lends context values to Node.js; the other end is the community feature's ``contexts.js``.
 
-Node.js *opens* a scope when it first uses it. From then on it owns every key of that scope but
-those that are *home*, and takes these when it needs them. Python recalls a key before it uses it,
-so a value has one owner at a time and crosses only when both sides use it. The stores keep the last
-copy that Node.js has saved: that is what snapshots, backends and the next Node.js get.
+Node.js *opens* a scope when it first uses it. From then on it owns every key of that scope except
+the *home* keys, which it takes on demand. Python recalls a key before using it, so a value has one
+owner at a time and is transferred only when both sides use it. The stores hold the last copy that
+Node.js saved, which is what snapshots, backends and the next Node.js process get.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ class _Recalled:
     def matches(self, value: Any) -> bool:
         try:
             return value is self.copy or bool(value == self.copy)
-        except (ValueError, TypeError, RecursionError):  # tables, circles
+        except (ValueError, TypeError, RecursionError):  # tables, cycles
             return False
 
 
 class Loans:
-    """What one Node.js process has of a run's contexts; implements `Borrower`."""
+    """The context values lent to one Node.js process; implements `Borrower`."""
 
     def __init__(
         self, contexts: Contexts, recall: Callable[..., None], remove: Callable[[str, str], None]
@@ -52,14 +52,14 @@ class Loans:
             store.borrower = self
 
     def close(self) -> None:
-        """Own everything again: the process is gone."""
+        """Take back ownership of all values, because the process has exited."""
         for store in self._contexts.stores.values():
             store.borrower = None
 
-    # what the stores ask
+    # Called by the stores
 
     def fetch(self, store: NamedStore, scope: ScopeId, key: Any, *, to_change: bool) -> None:
-        """Bring a key home."""
+        """Recall a key from Node.js."""
         home = self._home.get((store.name, scope))
         if home is None:
             return
@@ -90,11 +90,10 @@ class Loans:
             self._recall(store.name, scope)
 
     def removed(self, store: NamedStore, scope: ScopeId) -> None:
-        """Take note that a scope is gone."""
         if self._home.pop((store.name, scope), None) is not None:
             self._remove(store.name, scope)
 
-    # what Node.js asks
+    # Called by Node.js
 
     def handlers(self) -> Mapping[str, Callable[..., Any]]:
         """Return the handlers by the names that the script calls."""
@@ -126,7 +125,7 @@ class Loans:
         return [] if known is not None and known.matches(value) else [value]
 
     def save(self, name: str, scope: ScopeId, key: str, value: Any) -> None:
-        """Take the copy of a value that Node.js owns."""
+        """Store the copy of a value that Node.js owns."""
         store, home = self._contexts.stores[name], self._home.get((name, scope))
         if _is_shared(store) or (home is not None and key not in home):
             store.put(scope, key, value)

@@ -1,7 +1,7 @@
-"""Counters of a run as plain data, for who takes differences of them.
+"""Reads a run's counters as plain data, for consumers that compute deltas.
 
-Nodes keep their counts when another document is deployed in place. The meter notes them at that
-moment, so that a reading can start at 0 and a revision is never blamed for the one before it.
+Nodes keep their counts across in-place deployments. The meter records them at each deployment, so
+that a reading can start at 0 and a revision is never blamed for its predecessor.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ class Meter:
         self._marked_dropped = 0
 
     def mark(self) -> None:
-        """Note the counts of now: another document runs from here on."""
+        """Record the current counts as the baseline of a newly deployed document."""
         nodes = self._world.nodes
         self._marks = {}
         for id, counters in self._count().items():
@@ -103,7 +103,7 @@ class Meter:
         }
 
     def _is_inner(self, node: RunningNode) -> bool:
-        return node.plan.container in self._world.nodes  # it stands in an instance of a subflow
+        return node.plan.container in self._world.nodes  # it is in a subflow instance
 
     def _queued(self) -> Counter[RunningNode]:
         queued: Counter[RunningNode] = Counter()
@@ -113,7 +113,7 @@ class Meter:
         return queued
 
     def _fullest(self, queued: Counter[RunningNode]) -> tuple[int, int]:
-        """Return what waits in the tab that is nearest to its limit, and that limit."""
+        """Return the backlog and the limit of the tab that is closest to its limit."""
         limits = self._world.limits
         waiting: Counter[Load] = Counter({load: load.in_flight for load in limits.loads().values()})
         for node, count in queued.items():

@@ -1,7 +1,7 @@
-"""What is known of a running flow, always: counts, rates, durations, sizes, shares of time.
+"""Always-on metrics of a run: counts, rates, durations, sizes and shares of CPU time.
 
-Counts are exact. Durations and sizes come from samples (`sampling` says how many), and what is
-made of them (``bytes``, ``cpu_s``) is an estimate. Nothing here is computed before it is asked.
+Counts are exact. Durations and sizes are sampled (see `sampling`), so the values derived from them
+(``bytes``, ``cpu_s``) are estimates. Everything is computed on request.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.sampling import Samples
 
 RATE_OVER_S = 1.0
-"""Rates are over at least this time: since the last look that is as old."""
+"""The minimum window of a rate, which starts at the latest reading that is at least this old."""
 
 _NONE = Samples()
-"""Of a node of which nothing was measured yet; never written to."""
+"""A read-only placeholder for nodes without samples."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,13 +95,7 @@ class Metrics:
         count: Callable[[], Mapping[str, NodeCounters]],
         now: Callable[[], float],
     ) -> None:
-        """Look at nodes.
-
-        Args:
-            nodes: The running nodes, by id.
-            count: Returns their counters.
-            now: Returns monotonic seconds.
-        """
+        """``count`` returns the counters of the nodes, and ``now`` monotonic seconds."""
         self._nodes = nodes
         self._count = count
         self._now = now
@@ -112,11 +106,9 @@ class Metrics:
         ids: Iterable[str] | None = None,
         counts: Mapping[str, NodeCounters] | None = None,
     ) -> dict[str, NodeMetrics]:
-        """Return the metrics of nodes by id: of those that are asked for, or of all.
+        """Return the metrics of the given nodes, or of all, by ID.
 
-        Args:
-            ids: Ids of running nodes.
-            counts: The counters of now; looked up when absent.
+        Pass ``counts`` if the current counters are already known.
         """
         counts, now_s = self._count() if counts is None else dict(counts), self._now()
         before = self._look_back(_Look(now_s, counts))
@@ -128,12 +120,12 @@ class Metrics:
         }
 
     def seen_by(self, id: str) -> Any:
-        """Return a preview of a message that came to a node lately; None when there is none."""
+        """Return a preview of a message that a node received recently, or None."""
         node = self._nodes.get(id)
         return node.samples.seen if node is not None and node.samples else None
 
     def _look_back(self, look: _Look) -> _Look:
-        """Return the look that rates are computed from; keep this one when it is time."""
+        """Return the reading that rates are computed from, and store this one if it is due."""
         looks = self._looks
         while len(looks) > 1 and look.time_s - looks[1].time_s >= RATE_OVER_S:
             looks.popleft()

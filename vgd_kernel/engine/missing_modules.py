@@ -18,14 +18,17 @@ from vgd_kernel.model.python_environment import Installation, python_sources
 
 
 class MissingModules:
-    """Those of one run."""
+    """Tracks the faults of nodes whose code imports a module that is not installed.
+
+    Such a node has started, so its flow would otherwise look healthy. The fault clears when the
+    node sends a message, or when the module is installed.
+    """
 
     def __init__(self) -> None:
-        """Begin without any."""
         self._notes: dict[str, tuple[str, FaultKind, int, bool]] = {}
 
     def observe(self, node: RunningNode, error: str) -> None:
-        """Take an error of a node."""
+        """Record a node's error if it is about a missing module."""
         module, config = missing_module(error), node.plan.config
         if module and config and config.uses_folder():  # other nodes only relay such an error
             self._note(node, module, "interrupted")
@@ -56,7 +59,7 @@ class MissingModules:
         self._notes.pop(node, None)
 
     def faults(self, nodes: Mapping[str, RunningNode]) -> Iterator[Fault]:
-        """Yield those that still hold."""
+        """Yield the faults that still apply."""
         for id, (module, kind, sent, was_installed) in tuple(self._notes.items()):
             node = nodes.get(id)
             if node is None or sum(node.sent) > sent or _is_installed(module) > was_installed:

@@ -16,22 +16,16 @@ ItemT = TypeVar("ItemT")
 
 
 class Newest(Generic[ItemT]):
-    """Keeps items until there are too many, or their messages too large; the oldest go first."""
+    """A buffer that evicts its oldest items beyond a maximum count or total message size."""
 
     def __init__(self, most: int, *, most_bytes: int = MOST_BYTES) -> None:
-        """Keep nothing yet.
-
-        Args:
-            most: Items that are kept.
-            most_bytes: Memory of their messages, estimated; the newest item is kept in any case.
-        """
+        """``most_bytes`` limits the estimated size of the messages; the newest is never evicted."""
         self._items: deque[tuple[ItemT, int]] = deque()
         self._most = most
         self._most_bytes = most_bytes
         self._bytes = 0
 
     def __len__(self) -> int:
-        """Return how many are kept."""
         return len(self._items)
 
     def __iter__(self) -> Iterator[ItemT]:
@@ -39,7 +33,7 @@ class Newest(Generic[ItemT]):
         return iter([item for item, _ in tuple(self._items)])
 
     def append(self, item: ItemT, msg: Message | None = None) -> None:
-        """Keep an item, and the message that it holds."""
+        """Add an item; ``msg`` is the message that it contains, for the size estimate."""
         size = 0 if msg is None else estimated_bytes(msg)
         self._items.append((item, size))
         self._bytes += size

@@ -1,4 +1,4 @@
-"""The context that a node gets at its start: the engine's side of `model.context.Context`."""
+"""The ``ctx`` that a node gets when it starts: the engine's `model.context.Context`."""
 
 from __future__ import annotations
 
@@ -44,11 +44,11 @@ ServiceT = TypeVar("ServiceT")
 
 
 def _drop(msg: Message) -> None:
-    """Take a message that has nowhere to go."""
+    """Discard a message of a node without outputs."""
 
 
 class NodeContext(Cooperating):
-    """What one node may use; see `vgd_kernel.model.context.Context` for every method."""
+    """One node's access to the run; `vgd_kernel.model.context.Context` documents each method."""
 
     __slots__ = (
         "_emit", "_node", "_world", "flow_id", "id", "name", "new_id", "node_type",
@@ -56,7 +56,6 @@ class NodeContext(Cooperating):
     )  # fmt: skip
 
     def __init__(self, world: World, node: RunningNode) -> None:
-        """Bind a node's compiled ports and the run's clock."""
         self._world = world
         self._node = node
         self.id = node.id
@@ -73,12 +72,11 @@ class NodeContext(Cooperating):
 
     @property
     def commons(self) -> Commons:
-        """What the nodes of the run have in common."""
         return self._world.commons
 
     @property
     def emit(self) -> Emit:
-        """What sends Node-RED's return shapes; made when it is first asked for."""
+        """The function that sends Node-RED's return shapes; created on first use."""
         if self._emit is None:
             self._emit = make_emit(self._node.ports, self._world.new_id, self.error)
             if (part_ids := self._node.part_ids) is not None:
@@ -93,7 +91,7 @@ class NodeContext(Cooperating):
             self._world.send_all(self._node, iter(msgs))
 
     def done(self, msg: Message) -> None:
-        """Tell that a message is handled completely."""
+        """Report that a message has been fully handled."""
         reports = self._world.reports
         if reports.completed is not None:
             reports.completed(self._node, msg, None)
@@ -102,7 +100,7 @@ class NodeContext(Cooperating):
             reports.routing.complete(self._node, msg)
 
     def done_all(self, msgs: Iterable[Message]) -> None:
-        """Tell that messages are handled completely."""
+        """Report that messages have been fully handled."""
         reports = self._world.reports
         if reports.completed is not None or self.id in reports.routing.completes:
             for msg in msgs:
@@ -128,7 +126,7 @@ class NodeContext(Cooperating):
         self._world.reports.status(self._node, fill, shape, text, details or {})
 
     def debug(self, msg: Message, value: Any, property: str) -> None:
-        """Show a message in the debug panel; costs nothing when nobody listens."""
+        """Show a message in the debug panel; costs nothing without an observer."""
         reports = self._world.reports
         if reports.shows_debug:
             copied = clone(msg)
@@ -143,7 +141,6 @@ class NodeContext(Cooperating):
 
     @property
     def run_id(self) -> str:
-        """Return the id of the run."""
         return self._world.run_id
 
     @property
@@ -191,7 +188,7 @@ class NodeContext(Cooperating):
 
     @property
     def only_receiver(self) -> Callable[[Message], Any] | None:
-        """Return what takes the messages of the only wire of output 0, None when there are more."""
+        """The target at the end of output 0's only wire; None if it cannot be called directly."""
         ports, part_ids = self._node.ports, self._node.part_ids
         if part_ids is not None and self._world.custody.has_stable_ids:
             return None  # what it sends must be numbered
@@ -204,11 +201,11 @@ class NodeContext(Cooperating):
         self._node.ports[port].add(more)
 
     def behind(self, handler: Callable[[Message], Any]) -> int | None:
-        """Return how many messages wait behind the one that a handler has."""
+        """Return the number of messages queued behind the current one."""
         return self._world.queue.behind()
 
     def following(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
-        """Take over the messages that come next for this node, which stand in a row."""
+        """Dequeue the consecutive messages that come next for this node."""
         return self._world.queue.take_next(handler, most)
 
     def upcoming(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
@@ -221,7 +218,7 @@ class NodeContext(Cooperating):
         return self.id not in self._world.order.free
 
     def source_id(self) -> str:
-        """Return the id of a message that this node sends on its own."""
+        """Return an ID for a message that this node originates."""
         return self._world.source_id(self._node)
 
     def soon(self, call: Callable[..., None], *args: Any) -> None:
@@ -237,7 +234,7 @@ class NodeContext(Cooperating):
         return self._world.timers.after(self._world.fire(self._node), delay_s, call, args)
 
     def every(self, interval_s: float, call: Callable[..., None], *args: Any) -> Timer:
-        """Call again and again on the loop, first after one interval."""
+        """Call repeatedly on the loop, starting after one interval."""
         return self._world.timers.every(self._world.fire(self._node), interval_s, call, args)
 
     def at(self, when: Callable[[float], float], call: Callable[..., None]) -> Timer:
@@ -245,7 +242,7 @@ class NodeContext(Cooperating):
         return self._world.timers.at(self._world.fire(self._node), when, call)
 
     def spawn(self, work: Coroutine[Any, Any, None], *, source: bool = False) -> None:
-        """Run a coroutine beside the handlers; its exception is an error of the node."""
+        """Run a coroutine in a task, and report its exception as an error of the node."""
         if self._world.activity.closed:
             work.close()
             return
@@ -263,7 +260,7 @@ class NodeContext(Cooperating):
 
     @property
     def deliveries(self) -> Deliveries:
-        """What tracks the messages of sources that expect acknowledgements."""
+        """The tracker of messages from sources that expect acknowledgements."""
         return self._world.custody
 
     def hold(self, msg: Message) -> Release | None:
@@ -305,12 +302,12 @@ class NodeContext(Cooperating):
         self.on_close(self._world.limits.of(self.flow_id).listen(call))
 
     def press(self) -> Callable[[], None]:
-        """Let the sources of the flow wait until what this returns is called."""
+        """Pause the flow's sources until the returned function is called."""
         return self._world.limits.of(self.flow_id).press()
 
     @property
     def resources(self) -> Mapping[str, float]:
-        """Return what the node itself asks of a worker."""
+        """The worker resources that this node requests."""
         placement = placement_of(self._node.plan.entry)
         return {} if placement is None else placement.resources
 
@@ -333,7 +330,7 @@ class NodeContext(Cooperating):
         return self._world.contexts.state(self.id)
 
     def keep(self, held: Callable[[], Iterable[Any]]) -> list[Any]:
-        """Have what the node holds kept; return what was kept of it."""
+        """Register the node's held items for persistence; return those saved earlier."""
         config = self._node.plan.config
         mode = f"{self.node_type}/{config.holding_mode() if config is not None else ''}"
         return self._world.contexts.hold(self.id, held, mode)
@@ -349,11 +346,11 @@ class NodeContext(Cooperating):
         return config if config is not None and config.spec.config else None
 
     def link(self, target: Any, *, by_name: bool = False) -> Send:
-        """Return what hands a message to a link in node."""
+        """Return a function that delivers a message to a link in node."""
         return self._world.links.find(target, self.flow_id, by_name=by_name).receive
 
     def on_link_return(self, call: Answer) -> None:
-        """Take what comes back from calls of this node."""
+        """Set the handler for messages that return from this node's link calls."""
         self._world.links.register(self.id, call)
 
     def link_return(self, caller: str, call: str, msg: Message) -> bool:
@@ -361,12 +358,12 @@ class NodeContext(Cooperating):
         return self._world.links.give_back(caller, call, msg)
 
     def on_uncaught(self, call: Callable[[str, Message], None]) -> None:
-        """Take the errors of the run that no catch node took."""
+        """Subscribe to the run's errors that no catch node handled."""
         self._world.reports.uncaught.append(call)
         self.on_close(lambda: self._world.reports.uncaught.remove(call))
 
     def on_unanswered(self, call: Callable[[str, Message], None]) -> None:
-        """Take the errors of the run after which nothing can come back from a call."""
+        """Subscribe to the run's errors after which a link call can no longer return."""
 
         def hear(text: str, msg: Message) -> None:
             if not catches_may_return(self._world.plan):
@@ -402,7 +399,7 @@ class NodeContext(Cooperating):
         return found
 
     def graph_steps(self) -> GraphSteps:
-        """Return what runs the steps of the graph that this node starts."""
+        """Return the step runner for the graph that this node starts."""
         return GraphSteps(self._world, self.id)
 
     # `vgd_kernel.model.witness.WitnessContext`
@@ -421,12 +418,12 @@ class NodeContext(Cooperating):
         return diagnosis.obstacle(self._world, self.id, is_end)
 
     def offered(self, name: str) -> Mapping[str, Callable[..., Any]]:
-        """Return what answers a question, by id of the nodes that do."""
+        """Return the endpoints with a name, by the ID of the node that publishes each."""
         offers = self.commons.offers
         return {id: own[name].answer for id, own in offers.items() if name in own}
 
     def witness(self, msgid: str, witness: Witness) -> Callable[[], None]:
-        """Make somebody the witness of a message; return what ends that."""
+        """Set the stream observer of a message; return a function that removes it."""
         witnesses = self._world.witnesses
         witnesses[msgid] = witness
 
@@ -436,7 +433,7 @@ class NodeContext(Cooperating):
         return forget
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
-        """Begin the answer to a message as a stream; its witness hears of both ends."""
+        """Start streaming a response, and notify the message's observer of its start and end."""
         pieces = super().pieces(msg, send=send)
         witness = self._world.witnesses.get(str(msg.get("_msgid", "")))
         if witness is not None:
@@ -445,14 +442,11 @@ class NodeContext(Cooperating):
         return pieces
 
 
-# Which nodes, and which steps of a workflow, lead to a node.
-
-
 def steps_before(nodes: Mapping[str, NodePlan], id: str) -> tuple[str, ...]:
-    """Return the ids of the nearest steps whose messages come to a node, sorted.
+    """Return the sorted IDs of the nearest workflow steps upstream of a node.
 
-    What stands between two steps (a switch, a link, a subflow) is looked through. Costs a look at
-    all wires, so it is for nodes that work for a while.
+    Other nodes in between (a switch, a link, a subflow) are skipped. This scans all wires, so use
+    it only in long-running nodes.
     """
     sources: dict[str, list[str]] = {}
     for node in nodes.values():
