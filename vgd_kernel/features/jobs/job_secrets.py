@@ -1,7 +1,6 @@
-"""The secrets that are given to a job: in the parameters of a flow, and in a webhook's URL.
+"""Jobs and runs hold references in place of the secrets in flow parameters and webhook URLs.
 
-The job and its runs hold references to the secret store instead. A notebook's parameters stay as
-they are, because they are written into its executed copy.
+A notebook's parameters are unchanged, because they are written into its executed copy.
 """
 
 from __future__ import annotations

@@ -31,7 +31,7 @@ class Variable:
 
 
 def variable_in(text: Any) -> str:
-    """Return the name of the variable that a field stands for, empty when it is none.
+    """Return the name of the variable that a field refers to, or an empty string.
 
     >>> variable_in("${site}"), variable_in("at ${site}")
     ('site', '')
@@ -62,17 +62,12 @@ def constant(value: Any, kind: str, where: str) -> Any:
 def read_variable(
     name: str, node: Node, document: FlowDocument, values: Mapping[str, Any], where: str
 ) -> Variable:
-    """Return the variable that a node sees under a name.
+    """Return the variable that a node sees under a name; ``values`` override the tab's.
 
-    Args:
-        name: Of the variable.
-        node: The node.
-        document: Its flow.
-        values: Take the place of what the tabs say.
-        where: What asks for it, for errors.
+    ``where`` names the field, for errors.
 
     Raises:
-        ExportError: It is a secret, or not of the node's tab.
+        ExportError: It is a secret, or not declared on the node's tab.
     """
     holders, seen = [], set()
     group = node.get("g")

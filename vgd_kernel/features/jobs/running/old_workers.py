@@ -18,11 +18,7 @@ _ERROR = "vgd: error: "
 
 
 def refuse_unsupported(order: Order) -> None:
-    """Refuse a run that such a worker would compute for the wrong time or with the wrong type.
-
-    Raises:
-        TargetError: It would.
-    """
+    """Raise `TargetError` if a 0.2.0 worker would use the wrong time, type or code."""
     target, name = Path(order.target), order.environment.get(DUE_PARAMETER_VARIABLE, "")
     problem = ""
     if kind_of(target) == "notebook":
@@ -59,11 +55,7 @@ def _is_for_another_day(order: Order) -> bool:
 
 
 def check_finished(order: Order) -> None:
-    """Note in the log what such a worker lacks, and fail a flow in which it left a node out.
-
-    Raises:
-        TargetError: The log names an error, although the worker reported a success.
-    """
+    """Log what a 0.2.0 worker lacks, and fail a flow in which it left a node out."""
     log, target = Path(order.folder) / LOG, Path(order.target)
     with log.open("a+", encoding="utf-8", errors="replace", newline="\n") as file:
         file.write(
