@@ -1,4 +1,4 @@
-"""Sentences for a model about what flows through: columns, types, errors and perhaps samples."""
+"""Describes a flow's data to a model: columns, types, errors and, with consent, samples."""
 
 from __future__ import annotations
 

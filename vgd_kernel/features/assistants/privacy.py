@@ -1,4 +1,4 @@
-"""What a model may read: never secrets, and values from the flow's data only with consent."""
+"""Filters model input: it never includes secrets, and includes flow data only with consent."""
 
 from __future__ import annotations
 

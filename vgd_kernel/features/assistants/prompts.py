@@ -1,4 +1,4 @@
-"""What the Assistant's model is told. All that varies comes last, so servers cache the rest."""
+"""Builds the Assistant's prompts. Variable parts come last, so that servers cache the rest."""
 
 from __future__ import annotations
 

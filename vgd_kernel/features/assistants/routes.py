@@ -1,4 +1,4 @@
-"""The canvases that a user has open. Each page holds a WebSocket, over which it is asked."""
+"""REST routes that relay requests to a user's open canvases, over each page's WebSocket."""
 
 from __future__ import annotations
 

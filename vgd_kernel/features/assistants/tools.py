@@ -1,7 +1,8 @@
-"""The platform as tools for assistants, behind ``vgd mcp``.
+"""The MCP server behind ``vgd mcp``, which exposes the platform as tools for assistants.
 
-Every tool is a request to the server's REST API with the person's token, and nothing runs in this
-process. So rights and the audit log are the server's; hiding a tool only spares a refusal.
+Every tool calls the server's REST API with the user's token, and nothing runs in this process. The
+server therefore enforces permissions and writes the audit log; hiding a tool only avoids a rejected
+request.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.services.client import Client
 
 MOST_CHARS = 400_000
-"""Of one answer: some 100,000 tokens, more than an assistant should be given at once."""
+"""The limit for one response: about 100,000 tokens, more than an assistant should get."""
 
 INSTRUCTIONS = (
     "VisualGridDev runs flows: Node-RED flow JSON, an array of entries with id, type, z (the id "
@@ -170,10 +171,10 @@ def _entries(client: Client, path: str, flow: list[dict[str, Any]] | None) -> li
 
 
 class PlatformServer(MCPServer[Any]):
-    """Looks for the platform at each request, so that it may start later or change its port."""
+    """Connects to the platform on each request, so it may start later or change its port."""
 
     def __init__(self, connect: Callable[[], Client], *, is_read_only: bool = False) -> None:
-        """Take what returns a new client of the platform."""
+        """``connect`` returns a new platform client."""
         super().__init__(
             "VisualGridDev",
             instructions=INSTRUCTIONS,

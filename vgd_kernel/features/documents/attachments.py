@@ -1,4 +1,4 @@
-"""The service `AttachmentReader`: a chat's upload, as *load* and *chunk* would read it."""
+"""Implements `AttachmentReader`: reads a chat upload as *load* and *chunk* would."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ class UploadReader:
     """Implements `vgd_kernel.features.ai.attachments.AttachmentReader`."""
 
     def read(self, name: str, data: bytes, on_progress: Callable[[str], object]) -> Attachment:
-        """See `AttachmentReader`."""
         gaps: list[str] = []
         documents = Reader().read(
             data, name=name, encoding="", columns=(), on_gap=gaps.append, on_progress=on_progress

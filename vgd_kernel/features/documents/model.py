@@ -70,7 +70,7 @@ def searchable(document: Document) -> str:
 
 
 def citation(metadata: Mapping[str, Any]) -> str:
-    """Return where a passage stands, for people.
+    """Return the human-readable location of a passage.
 
     >>> citation({"source": "manuals/pump.pdf", "file": "pump.pdf", "page": 4})
     'pump.pdf, page 4'
@@ -87,7 +87,7 @@ def citation(metadata: Mapping[str, Any]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class EmbeddingChoice:
-    """Which model makes vectors; the fields are those of the node ``embedding model``."""
+    """The settings of an embedding model, as in the ``embedding model`` node."""
 
     kind: Literal["local", "provider", "class"] = "local"
     model: str = DEFAULT_EMBEDDINGS
@@ -114,7 +114,7 @@ def model_parts(model: str) -> tuple[str, str]:
 
 
 class Embedder(Protocol):
-    """A model that makes vectors of texts."""
+    """A model that computes text embeddings."""
 
     @property
     def model(self) -> str:
@@ -219,7 +219,7 @@ class Vectors(Protocol):
 
 
 class Listing(NamedTuple):
-    """Everything at or below a path; what is in neither `files` nor `others` is gone.
+    """The entries at or below a path; a source in neither `files` nor `others` was removed.
 
     Attributes:
         files: The files to read.
@@ -262,12 +262,12 @@ class DocumentReader(Protocol):
         """Return the pages, sections or rows of a file, a URL or bytes.
 
         Args:
-            source: What to read.
-            name: For messages; its suffix tells the format.
-            guard: Is asked about a URL and each redirect.
-            encoding: Of text files; empty: it is detected.
-            columns: Of a table, whose values also become metadata.
-            ocr: Whether to recognize text in pictures, if that extra is installed.
-            on_gap: Is told about each part that a person would see, but that was not read.
-            on_progress: Is told about each page; may raise `asyncio.CancelledError` to stop.
+            source: The file, URL or content.
+            name: Used in messages; its suffix selects the format.
+            guard: Checks a URL and each redirect.
+            encoding: The encoding of text files; detected if empty.
+            columns: Table columns whose values also become metadata.
+            ocr: Whether to recognize text in images, if that extra is installed.
+            on_gap: Called for each visible part that was not read.
+            on_progress: Called for each page; may raise `asyncio.CancelledError` to stop.
         """

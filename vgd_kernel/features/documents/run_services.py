@@ -1,4 +1,4 @@
-"""What document nodes ask their context for: a reader and vector stores."""
+"""Registers the run services for reading documents and for vector stores."""
 
 from __future__ import annotations
 
@@ -27,7 +27,6 @@ def _attachment_reader() -> AttachmentReader:
 
 
 def _document_reader() -> DocumentReader:
-    """Return what reads files and pages for the flows in this process."""
     from vgd_kernel.features.documents.reading.reader import Reader
 
     return Reader()

@@ -1,4 +1,4 @@
-"""``flow.assist``."""
+"""`Flow.assist`, which asks the Assistant for a proposal from a notebook."""
 
 from __future__ import annotations
 

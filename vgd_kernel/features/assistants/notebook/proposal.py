@@ -1,4 +1,4 @@
-"""What ``flow.assist`` returns."""
+"""`Proposal`, the result of ``flow.assist``, which the user accepts, rejects or undoes."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Nodes that read documents, keep them as vectors and answer from them."""
+"""Nodes that load, chunk, embed, store and retrieve documents, and answer from them."""

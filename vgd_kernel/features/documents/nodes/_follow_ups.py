@@ -1,4 +1,4 @@
-"""Follow-up questions: the conversation of a message, and what its question refers to."""
+"""Detects follow-up questions and expands them with their conversation for retrieval."""
 
 from __future__ import annotations
 
@@ -40,7 +40,6 @@ class Memory:
     """The earlier exchanges of a message: its ``history``, or else those of its ``session``."""
 
     def __init__(self, ctx: Context, most_exchanges: int) -> None:
-        """Take how many exchanges count."""
         self._ctx = ctx
         self._is_on = most_exchanges > 0
         self._sessions = Sessions(ctx, most_exchanges)

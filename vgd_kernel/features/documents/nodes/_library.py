@@ -1,4 +1,4 @@
-"""A node's way to stores and embeddings: all of it on the node's own thread."""
+"""Gives a node access to vector stores and embedding models, on a dedicated thread."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from vgd_kernel.model.services import Workplace, Workplaces
 ResultT = TypeVar("ResultT")
 
 BATCH = 32
-"""Texts between two reports of progress, which are also the chances to cancel."""
+"""Texts per batch; progress is reported, and cancellation is possible, between batches."""
 
 MOST_CACHED = 10_000
 """Vectors of attached passages that a node keeps for follow-up questions."""
@@ -91,7 +91,7 @@ async def collections_in(service: FindService, file: str) -> list[str]:
     """Return the collections of a vector store, for a form.
 
     Raises:
-        FlowError: It has none; says where it was looked for, which differs by who is asked.
+        FlowError: It has none. The message has the path, which depends on the process.
     """
     vectors: Vectors = service(Vectors)
     path = store_path(service, file)
@@ -122,7 +122,7 @@ def _counted(count: int, noun: str) -> str:
 
 
 def workplace(ctx: Context, make: Callable[[], ResultT]) -> Workplace[ResultT]:
-    """Return a thread of the node's own that keeps what `make` returns."""
+    """Return a dedicated thread for the node, which holds the object that `make` returns."""
     service: FindService = ctx.service
     places: Workplaces = service(Workplaces)
     return places.open(ctx, make)
@@ -158,7 +158,7 @@ class Library:
         self._cached: dict[bytes, Any] = {}
 
     async def in_store(self, work: Callable[[Store], ResultT], *, create: bool = True) -> ResultT:
-        """Return what a function does with the store."""
+        """Call a function with the store on the node's thread."""
         return await self._place.call(Library._in_store, work, create)
 
     async def model(self) -> str:

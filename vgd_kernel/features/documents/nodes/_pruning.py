@@ -1,4 +1,4 @@
-"""Which files of a collection are gone, according to the last message of a load node."""
+"""Pruning: finds the indexed files that a load node's last message no longer lists."""
 
 from __future__ import annotations
 

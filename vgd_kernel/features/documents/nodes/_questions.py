@@ -1,4 +1,4 @@
-"""Questions and settings as people write them into messages and fields."""
+"""Parses and validates the questions in messages and the JSON fields of document nodes."""
 
 from __future__ import annotations
 

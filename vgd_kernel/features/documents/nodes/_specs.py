@@ -1,4 +1,4 @@
-"""What the specs, fields and forms of the document nodes have in common."""
+"""Spec constants, form fields and status text that the document nodes share."""
 
 from __future__ import annotations
 

@@ -114,7 +114,7 @@ class Answer(Node):
         return shared.handler(ctx, client, work, in_order=self.in_order)
 
 
-# Passages in a prompt, and their numbers in an answer.
+# Citations
 
 
 def _uncited(turn: Turn) -> Turn:
@@ -141,7 +141,7 @@ def prompt(question: str, passages: Sequence[Document], instructions: str) -> li
 
 
 def cited(answer: str, passages: Sequence[Document]) -> list[Document]:
-    """Return the passages whose numbers stand in an answer, outside of code."""
+    """Return the passages that an answer cites by number, outside of code."""
     marks = _MARK.findall(_CODE.sub("", answer))
     numbers = {int(number) for mark in marks for number in mark.split(",")}
     return [passage for passage in passages if passage["number"] in numbers]

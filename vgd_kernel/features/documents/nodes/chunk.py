@@ -1,4 +1,4 @@
-"""The chunk node: documents cut into passages that a model can take in."""
+"""The chunk node: splits documents into passages that fit an embedding model."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ class Chunk(Node):
     )
 
     def start(self, ctx: Context) -> Receive:
-        """Cut beside the loop, since a book takes a while."""
+        """Split in a thread, since a book takes a while."""
 
         async def work(msg: Message) -> Message:
             msg["payload"] = await asyncio.to_thread(self._cut, msg.get("payload"))
@@ -72,11 +72,8 @@ class Chunk(Node):
         ]
 
 
-# A text cut into pieces of a size, at the largest joints that it has.
-
-
 def split_text(text: str, size: int, overlap: int) -> list[str]:
-    """Return pieces of at most `size` characters; each repeats at most `overlap` of the one before.
+    """Split text into chunks of at most `size` characters that overlap by at most `overlap`.
 
     >>> split_text("One two three. Four. Five six.", 22, 8)
     ['One two three. Four.', 'Four. Five six.']

@@ -1,4 +1,4 @@
-"""The embed node: texts as vectors."""
+"""The embed node: computes embedding vectors for text."""
 
 from __future__ import annotations
 

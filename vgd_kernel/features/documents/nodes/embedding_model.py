@@ -1,4 +1,4 @@
-"""The embedding model node: which model turns texts into vectors."""
+"""The embedding model config node: selects the model that computes embeddings."""
 
 from __future__ import annotations
 

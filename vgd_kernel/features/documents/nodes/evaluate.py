@@ -1,4 +1,4 @@
-"""The evaluate node: how well a flow finds and answers, run after run."""
+"""The evaluate node: scores retrieval and answers, and charts the scores across runs."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from vgd_kernel.model.form import Browse
 from vgd_kernel.model.guard import Reach
 
 MOST_OPEN = 64
-"""Runs that wait for more questions; one in which a question failed never ends."""
+"""The limit of incomplete runs; a run with a failed question never completes."""
 
 _OF_ONE_QUESTION = ("parts", "case", "question", "sources", "passages", "cited", "usage")
 
@@ -106,7 +106,6 @@ class Evaluate(Node):
     )
 
     def reach(self) -> Reach:
-        """Return its store."""
         return Reach(read=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
@@ -203,7 +202,7 @@ async def grade(
     return row
 
 
-# How well one question was handled, and the figure of all runs of an evaluation.
+# Scores and the report chart
 
 
 def alternatives(value: Any) -> list[str]:

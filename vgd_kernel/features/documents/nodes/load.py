@@ -1,4 +1,4 @@
-"""The load node: files, folders and web pages as documents."""
+"""The load node: reads files, folders and web pages into documents."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from vgd_kernel.model.node import FindService
 from vgd_kernel.model.well_formed import well_formed
 
 MOST_LOGGED = 20
-"""Files of a folder that are logged as not opened; the message lists all."""
+"""The limit of skipped files that are logged per folder; the message lists all."""
 
 
 class Load(Node):
@@ -106,19 +106,14 @@ class Load(Node):
     )
 
     def input_files(self) -> Iterable[Input]:
-        """Return its file."""
         return inputs_named(self.path)
 
     def reach(self) -> Reach:
-        """Return its file or host."""
         return replace(super().reach(), hosts=hosts_named(self.path))
 
     def start(self, ctx: Context) -> Receive:
-        """Work without a limit: a full node stops the sources of its flow, and so itself."""
+        """Set no concurrency limit: a full node pauses its flow's sources, including itself."""
         return ctx.parallel(Loading(ctx, self).work, at_once=sys.maxsize)
-
-
-# What a load node does with a message: find out what is meant, read it, send it file by file.
 
 
 class Item(NamedTuple):
@@ -130,21 +125,20 @@ class Item(NamedTuple):
 
 
 class Plan(NamedTuple):
-    """What a message asks for; `path` is empty unless a store is to mirror it."""
+    """The items that a message asks for; `path` is empty unless a store should mirror it."""
 
     items: list[Item]
     path: str = ""
     is_folder: bool = False
     skipped: Mapping[str, str] = {}
     on_disk: Mapping[str, Any] = {}
-    """What a store needs to tell files that are gone from those that were not read."""
+    """Lets a store distinguish removed files from those that were not read."""
 
 
 class Loading:
-    """The work of one load node."""
+    """Handles a load node's messages: resolves the path, and sends one message per file."""
 
     def __init__(self, ctx: Context, config: Load) -> None:
-        """Take the node; nothing is read yet."""
         service: FindService = ctx.service
         self._ctx, self._config = ctx, config
         self._reader: DocumentReader = service(DocumentReader)

@@ -1,4 +1,4 @@
-"""The rerank node: passages in the order of how well they answer the question."""
+"""The rerank node: sorts passages by their relevance to the question, with a cross-encoder."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ from vgd_kernel.model.node import FindService
 
 MOST_PASSAGES = 1000
 BATCH = 8
-"""Passages between two chances to cancel."""
+"""Passages per batch; cancellation is possible between batches."""
 
 
 class Rerank(Node):

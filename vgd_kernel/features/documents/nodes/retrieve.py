@@ -1,4 +1,4 @@
-"""The retrieve node: the passages of a collection that suit a question."""
+"""The retrieve node: finds the passages in a collection that best match a question."""
 
 from __future__ import annotations
 
@@ -58,10 +58,10 @@ LEAST_RIVALS = 20
 """Passages of the collection that are ranked together with attached ones."""
 
 TOPIC_WEIGHT = 0.3
-"""Of the conversation, for a question that may stand alone: it only decides close calls."""
+"""The conversation's weight for a question that may stand alone; it only breaks near ties."""
 
 QUESTION_WEIGHT = 1.5
-"""Of a follow-up question by itself, so that the earlier question is not answered again."""
+"""The weight of a bare follow-up, so that the earlier question is not answered again."""
 
 
 class Retrieve(Node):
@@ -149,7 +149,6 @@ class Retrieve(Node):
         return await collections_in(service, self.file)
 
     def reach(self) -> Reach:
-        """Return its store."""
         return Reach(read=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
@@ -157,14 +156,10 @@ class Retrieve(Node):
         return ctx.parallel(Retrieving(ctx, self).work, at_once=1)
 
 
-# What a retrieve node does with a message: one search, or one for each question of a list.
-
-
 class Retrieving:
-    """The work of one retrieve node."""
+    """Handles a retrieve node's messages: one search, or one for each question in a list."""
 
     def __init__(self, ctx: Context, config: Retrieve) -> None:
-        """Take the node; the store is opened by the first question."""
         self._ctx, self._config = ctx, config
         self._library = Library(ctx, file=config.file, embeddings=config.embeddings)
         self._filter = json_object(config.filter, "filter")

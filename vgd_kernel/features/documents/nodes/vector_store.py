@@ -1,4 +1,4 @@
-"""The vector store node: documents into a collection, without doubles."""
+"""The vector store node: indexes documents in a collection, without duplicates."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ from vgd_kernel.model.node import FindService
 
 COUNTS = ("added", "updated", "unchanged", "removed", "embedded")
 MOST_OPEN = 64
-"""Folders whose counts are remembered; one that was cancelled never sends its last message."""
+"""The limit of folders with pending counts; a canceled load never sends its last message."""
 
 
 class VectorStore(Node):

@@ -1,1 +1,1 @@
-"""Documents: files and pages read into texts that know their page, heading or row."""
+"""Readers that convert files and web pages to text, with its page, heading or row."""

@@ -1,4 +1,4 @@
-"""What an Excel sheet shows beyond its stored values: number formats and merged cells."""
+"""Excel's number formats and merged cells, which change what a sheet displays."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _TOKEN = re.compile(r'"([^"]*)"|\\(.)|\[\$([^\]-]*)[^\]]*\]|\[[^\]]*\]|[_*].|(Ge
 
 
 class Formatted(NamedTuple):
-    """A stored number, and how its cell shows it."""
+    """A stored number and its displayed text."""
 
     value: Any
     shown: str

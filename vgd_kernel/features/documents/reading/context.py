@@ -14,7 +14,7 @@ MOST_UNPACKED_BYTES = 500 * 2**20
 
 @dataclass
 class Usage:
-    """What a file and all files inside it have used."""
+    """The attachments and decompressed bytes of a file, including nested files."""
 
     attachments: int = 0
     unpacked_bytes: int = 0
@@ -22,12 +22,12 @@ class Usage:
 
 @dataclass
 class Reading:
-    """Passed to the reader of each format.
+    """The options and state that each format's reader receives.
 
     Attributes:
         convert: Reads a file from its name and bytes; raises `ValueError` with the cause.
-        progress: Is told about each slow step, and may raise to cancel.
-        gaps: What a person would see in the file, but was not read.
+        progress: Called for each slow step; may raise to cancel.
+        gaps: Descriptions of visible parts that were not read.
         is_message: It is the body of an email, whose footer is content.
     """
 

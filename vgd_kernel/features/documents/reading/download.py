@@ -1,4 +1,4 @@
-"""A document from the web, within limits of size and time."""
+"""Downloads a document from a URL, within size and time limits."""
 
 from __future__ import annotations
 

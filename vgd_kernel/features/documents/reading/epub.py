@@ -1,4 +1,4 @@
-"""EPUB books: their chapters are web pages."""
+"""Reads EPUB books, whose chapters are HTML pages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Positioned lines of a PDF page or a scan as text, with their tables and columns."""
+"""Converts the positioned lines of a PDF page or scan to text, detecting tables and columns."""
 
 from __future__ import annotations
 
@@ -33,7 +33,6 @@ class Layout:
     """Takes the pages of one document in order, since a table may continue on the next."""
 
     def __init__(self) -> None:
-        """Begin outside a table."""
         self._header: Line = []
 
     def text(self, lines: Sequence[Line]) -> str:
@@ -127,7 +126,7 @@ def _cells(line: Line, columns: Line) -> list[str]:
 
 
 def _is_prose(rows: list[list[str]]) -> bool:
-    """Tell columns of running text from a table: their lines are long, and form sentences."""
+    """Distinguish text columns from a table: their lines are long and form sentences."""
     return all(
         (cells := [cell for cell in column if cell])
         and median(len(cell.split()) for cell in cells) >= 4

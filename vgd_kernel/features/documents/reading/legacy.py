@@ -1,4 +1,4 @@
-"""Office 97 and RTF files: what their converters leave out."""
+"""Office 97 and RTF files: detects or recovers the content that their converters omit."""
 
 from __future__ import annotations
 

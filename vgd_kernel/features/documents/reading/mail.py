@@ -1,4 +1,4 @@
-"""Email with its attachments: MIME messages, mailboxes, and Outlook's files."""
+"""Reads email with its attachments: MIME messages, mbox files and Outlook files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Texts with headings: Markdown, reStructuredText and notebooks."""
+"""Reads plain text, Markdown, reStructuredText and notebooks into sections by heading."""
 
 from __future__ import annotations
 

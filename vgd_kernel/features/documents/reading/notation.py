@@ -1,4 +1,4 @@
-"""How all formats write superscripts, tables and hyphenated words as plain text."""
+"""Plain-text notation for superscripts, tables and hyphenated words, shared by all readers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Text in pictures, recognized on this machine by the models in RapidOCR's package."""
+"""Recognizes text in images locally, with the models that RapidOCR bundles."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 SIDE_PIXELS = 2000
 LEAST_PIXELS = 40_000
-"""A smaller picture in a document is taken for an icon or a logo."""
+"""A smaller image in a document is treated as an icon or a logo."""
 
 LEAST_CONFIDENCE = 0.8
 MOST_CACHED = 5000
@@ -32,7 +32,7 @@ _cache: dict[bytes, tuple[list[Line], int]] = {}
 
 
 def obstacle(reading: Reading) -> str:
-    """Return what a person must do before OCR can run; empty if it can."""
+    """Return the instructions for enabling OCR; empty if it can run."""
     if not reading.ocr:
         return "Run OCR on scanned files and pictures by setting OCR to auto"
     if find_spec("rapidocr") is None:

@@ -1,4 +1,4 @@
-"""Word processor files by heading and presentations by slide, converted by anydoc; workbooks."""
+"""Reads Office, OpenDocument and RTF files by heading, slide or row, mostly with anydoc."""
 
 from __future__ import annotations
 
@@ -93,7 +93,6 @@ class Writer:
     """Writes anydoc's blocks as sections; a footnote follows the paragraph that refers to it."""
 
     def __init__(self, document: anydoc.Document, reading: Reading, *, is_deck: bool) -> None:
-        """Take a converted file."""
         self._blocks, self._reading, self._is_deck = document.blocks, reading, is_deck
         self._assets = {asset.id: asset for asset in document.assets}
         self._notes = {note.id: note for note in document.notes}

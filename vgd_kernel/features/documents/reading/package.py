@@ -1,4 +1,4 @@
-"""The XML parts of Office and OpenDocument files, for what their converters leave out.
+"""Recovers the text that converters omit from the XML of Office and OpenDocument files.
 
 Superscripts and slide numbers are marked in the text before conversion. Afterward, each paragraph
 of the file is looked up in the result, and those that are missing are added.
@@ -60,7 +60,7 @@ def resolve(part: str, target: str) -> str:
 
 
 class Package:
-    """The parts of one file."""
+    """The unpacked ZIP parts of one Office or OpenDocument file."""
 
     def __init__(self, data: bytes, reading: Reading) -> None:
         """Unpack a file and mark its text.

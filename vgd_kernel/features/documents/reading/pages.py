@@ -1,4 +1,4 @@
-"""HTML pages: what a reader sees of them, without menus and scripts, by heading."""
+"""Reads the visible text of HTML pages by heading, without menus and scripts."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ _FORMULAS = {
     "mover": ("", *SUPERSCRIPT), "msub": ("", "_(", ")"), "munder": ("", "_(", ")"),
     "msubsup": ("", "_(", ")^(", ")"), "munderover": ("", "_(", ")^(", ")"),
 }  # fmt: skip
-"""What is written before, between and after the operands of MathML."""
+"""The text before, between and after the operands of each MathML element."""
 
 _SELF_CLOSED = re.compile(r"<(title|script|style|textarea|iframe|sup|sub|a)(\s[^<>]*)?/>")
 _MOST_COLUMNS = 200
@@ -208,7 +208,7 @@ def _line(element: Any, reading: Reading) -> str:
 
 
 def _is_data(table: Any) -> bool:
-    """Tell a table of data from one that lays out a page."""
+    """Distinguish a data table from a layout table."""
     return (
         table.attributes.get("role") != "presentation"
         and table.css_first("td + td, th") is not None

@@ -1,4 +1,4 @@
-"""PDF by page, through PDFium: text, scans, form values, comments and attachments."""
+"""Reads PDF files by page with PDFium: text, scans, form values, comments and attachments."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ _lock = threading.Lock()
 
 
 class Page(NamedTuple):
-    """What PDFium has of a page; `image` shows what is `missing`, if OCR can run."""
+    """The extracted content of a page; `image` shows the `missing` parts, if OCR can run."""
 
     lines: list[Line]
     notes: list[str]

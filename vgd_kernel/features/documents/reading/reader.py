@@ -1,4 +1,4 @@
-"""The service `DocumentReader`: which files a folder has, and which reader takes which format."""
+"""Implements `DocumentReader`: lists folders, detects file formats and calls their readers."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ _SUFFIXES = {
     "picture": "png jpg jpeg tif tiff bmp gif webp",
 }
 FORMATS = {f".{suffix}": format for format, each in _SUFFIXES.items() for suffix in each.split()}
-"""What is taken from a folder unless patterns say otherwise; any other file is read as text."""
+"""The suffixes that are loaded from a folder by default; any other file is read as text."""
 
 _MEDIA_TYPES = {
     "text/html": "html",
@@ -89,7 +89,6 @@ class Reader:
     """Implements `vgd_kernel.features.documents.model.DocumentReader`."""
 
     def files(self, folder: Path, patterns: Sequence[str]) -> list[Path]:
-        """See `DocumentReader`."""
         return self.listing(folder, folder, patterns).files
 
     def listing(self, root: Path, path: Path, patterns: Sequence[str]) -> Listing:
@@ -215,7 +214,7 @@ def _convert(name: str, data: bytes, reading: Reading, media_type: str = "") -> 
 
 
 def _format(name: str, data: bytes, media_type: str) -> str:
-    """Return the format of a file; its content counts before its name."""
+    """Return a file's format; its content takes precedence over its name."""
     format = FORMATS.get(PurePosixPath(name).suffix.lower(), "text")
     if (format, media_type) != ("notebook", "application/json"):
         format = _MEDIA_TYPES.get(media_type, format)
@@ -248,7 +247,7 @@ def _is_mount(path: Path) -> bool:
 
 
 def _tidy(text: str) -> str:
-    """Return a text without the differences that nobody sees, which would change its hash."""
+    """Normalize invisible differences, which would change the text's hash."""
     text = unicodedata.normalize("NFC", well_formed(text)).replace("\xa0", " ")
     text = re.sub("\xad\n?|\0", "", write_scripts(_COLOURS.sub("", text)))
     return "\n".join(line.rstrip() for line in text.split("\n"))
@@ -289,9 +288,6 @@ def _documents(data: bytes, format: str, reading: Reading) -> list[Document]:
     return documents
 
 
-# Bytes of a text file as text, in whichever encoding it was saved.
-
-
 class Decoded(NamedTuple):
     r"""A text with ``\n`` as its line end, and its encoding if that had to be guessed."""
 
@@ -300,7 +296,7 @@ class Decoded(NamedTuple):
 
 
 def decode(data: bytes, encoding: str = "") -> Decoded:
-    """Return the text of a file; a byte order mark counts before the encoding that is named.
+    """Decode a text file; a byte order mark takes precedence over the given encoding.
 
     Raises:
         ValueError: It is not text, or not in that encoding.

@@ -1,4 +1,4 @@
-"""JSON and JSON Lines: each value on a line, after the keys that lead to it."""
+"""Reads JSON and JSON Lines as text, with one line for each key path and its value."""
 
 from __future__ import annotations
 

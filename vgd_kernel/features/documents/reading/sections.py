@@ -1,4 +1,4 @@
-"""A text cut at its headings, each part knowing the headings above it."""
+"""Builds documents from text that is split at headings, each with its heading path."""
 
 from __future__ import annotations
 
@@ -7,14 +7,13 @@ from typing import Any
 from vgd_kernel.features.documents.model import Document
 
 MOST_HEADING = 200
-"""Characters; a paragraph that is only formatted as a heading would fill every citation."""
+"""In characters; a paragraph that is formatted as a heading would fill every citation."""
 
 
 class Sections:
     """Takes headings and blocks of text in their order."""
 
     def __init__(self) -> None:
-        """Begin above all headings."""
         self._documents: list[Document] = []
         self._headings: dict[int, str] = {}
         self._blocks: list[str] = []
@@ -34,7 +33,7 @@ class Sections:
             self.text(title)
 
     def move(self, **place: Any) -> None:
-        """Go on under the same heading in another place, such as the next cell."""
+        """Continue under the same heading in another location, such as the next cell."""
         self._cut(keeps_heading=False)
         self._place = place
 

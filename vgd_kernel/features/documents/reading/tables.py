@@ -1,4 +1,4 @@
-"""Tables as documents: a row each, with the name of its column before each value."""
+"""Reads CSV files and workbooks as one document per row, labeling values with column names."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ MOST_LABEL = 100
 """Characters of a merged cell that is repeated in each row and column that it covers."""
 
 SEPARATORS = "\t;,|"
-"""Where two fit equally well the earlier wins: commas also stand in numbers and sentences."""
+"""In a tie the earlier one wins, because commas also occur in numbers and sentences."""
 
 _SAMPLE_ROWS = 50
 
@@ -138,7 +138,7 @@ def _documents(
 
 
 def _header_row(widths: Sequence[int]) -> int:
-    """Return the first row that is about as full as most: above it stand titles and notes."""
+    """Return the first row that is about as full as most; titles and notes precede it."""
     usual = sorted(widths)[len(widths) * 3 // 4]
     return next(at for at, width in enumerate(widths) if width > usual / 2 or width >= usual)
 
@@ -159,7 +159,7 @@ def _value(cell: Any) -> Any:
     return "" if cell is None else str(cell).strip()
 
 
-# A column of CSV as numbers, however its country writes them, so that filters can compare.
+# Parse CSV numbers in any locale's format, so that filters can compare them.
 
 
 def _pattern(point: str, thousands: str) -> re.Pattern[str]:

@@ -1,4 +1,4 @@
-"""Documents as rows of ``vgd_chunks``: their hashes, their metadata as JSON, their vectors."""
+"""Converts documents to rows of ``vgd_chunks``: hash, JSON metadata and vector."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ MOST_DIMENSIONS = 8192
 
 
 class Chunk(NamedTuple):
-    """The columns of a row behind its id and collection."""
+    """The columns of a row, apart from its ID and collection."""
 
     embedding: bytes
     hash: bytes
@@ -29,7 +29,7 @@ class Chunk(NamedTuple):
 
 
 def text_hash(text: str) -> bytes:
-    """Return what a text is recognised by."""
+    """Return the digest that identifies a text."""
     return hashlib.sha256(text.encode("utf-8", "replace")).digest()[:16]
 
 

@@ -1,4 +1,4 @@
-"""Matrix products on one core.
+"""Limits BLAS and OpenMP to one thread during matrix products.
 
 OpenBLAS and OpenMP spin while they wait for their threads. On a machine whose cores are busy, as
 those of a worker are, that makes many small products ten times slower than one thread alone.

@@ -108,12 +108,11 @@ class Transaction:
     """A write transaction; it takes the lock first, so that it waits for other writers."""
 
     def __init__(self, connection: apsw.Connection) -> None:
-        """Take the connection, which may be in a transaction of the caller's."""
+        """The connection may already be in a transaction, in which case a savepoint is used."""
         self._connection = connection
         self._is_outermost = False
 
     def __enter__(self) -> None:
-        """Begin."""
         self._is_outermost = not self._connection.in_transaction
         self._connection.execute("BEGIN IMMEDIATE" if self._is_outermost else "SAVEPOINT vgd")
 
@@ -127,7 +126,7 @@ class Transaction:
 
 
 def explain(error: apsw.Error, path: Path) -> FlowError:
-    """Return SQLite's error for people; of a damaged file a copy is kept."""
+    """Translate an SQLite error for users, and back up a corrupted file."""
     if isinstance(error, (apsw.CorruptError, apsw.NotADBError)):
         return FlowError(
             f"The vector store {path} is corrupted or is not an SQLite database ({error}). "

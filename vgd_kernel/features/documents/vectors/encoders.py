@@ -28,7 +28,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.well_formed import well_formed
 
 MOST_TOKENS = 512
-"""What BERT has positions for; the rest of a text is not read."""
+"""BERT's maximum sequence length; the rest of a text is ignored."""
 
 MOST_CHARACTERS = MOST_TOKENS * 20
 THREADS = min(4, os.cpu_count() or 1)
@@ -71,7 +71,7 @@ class Encoder:
         return self._network(np.array(tokens.ids, np.int64), np.array(tokens.type_ids, np.int64))
 
     def map(self, work: Callable[[str], Any], texts: Sequence[str]) -> list[Any]:
-        """Work on texts side by side, each on one core."""
+        """Process texts in parallel, each on one core."""
         with contextlib.nullcontext() if self._is_onnx else one_core():
             if len(texts) < 2:
                 return [work(text) for text in texts]
@@ -103,7 +103,7 @@ _loading = threading.Lock()
 
 
 def _encoder(model: str) -> Encoder:
-    """Return a model, which is in memory once and for as long as somebody has it."""
+    """Return a model, which is loaded once and stays in memory while it is referenced."""
     with _loading:
         encoder = _loaded[model] = _loaded.get(model) or Encoder(model)
         return encoder

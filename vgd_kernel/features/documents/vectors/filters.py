@@ -1,4 +1,4 @@
-"""Filters on metadata, spelt as in Chroma and MongoDB, turned into SQL.
+"""Translates metadata filters in the syntax of Chroma and MongoDB to SQL.
 
 ``{"kind": "manual", "year": {"$gte": 2020}}`` asks for both. A field that holds a list matches when
 one of its items does. Keys and values only ever reach SQLite as parameters.

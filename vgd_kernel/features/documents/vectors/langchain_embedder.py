@@ -1,4 +1,4 @@
-"""Embeddings by LangChain, which is imported only when somebody chooses it."""
+"""Computes embeddings with LangChain, which is imported only when it is selected."""
 
 from __future__ import annotations
 

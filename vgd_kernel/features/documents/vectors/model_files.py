@@ -1,4 +1,4 @@
-"""The files of a model that runs in this process: in a folder, or by name from Hugging Face."""
+"""Locates the files of a local model in a folder, or downloads them from Hugging Face."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ WEIGHTS = (
     "model.onnx",
     "model.safetensors",
 )
-"""Where weights may lie, the fastest first."""
+"""Candidate paths of the weights, fastest first."""
 
 
 class ModelFiles(NamedTuple):

@@ -1,4 +1,4 @@
-"""The nearest rows of one collection, by the index that suits its size.
+"""Nearest-neighbor search in one collection, with the index that suits its size.
 
 Up to `EXACT_ROWS` a ``vec0`` table compares the question with every row. Above, a side index
 proposes candidates, and their exact vectors in the table rank them. Both indexes are derived data:
@@ -33,7 +33,7 @@ CANDIDATES = 40
 """Rescored for ten results; int8 alone puts about one in twenty in the wrong place."""
 
 FEW_ROWS = 300
-"""So few rows of a filter are ranked faster than any index is asked."""
+"""Up to this many filtered rows, ranking them directly is faster than any index."""
 
 _RANK = """SELECT chunk.id, vec_distance_cosine(embedding, ?) AS distance
     FROM json_each(?) row CROSS JOIN vgd_chunks chunk ON chunk.id = row.value ORDER BY distance"""
@@ -66,7 +66,6 @@ class Nearest:
     """Searches one collection and keeps its indexes up to date."""
 
     def __init__(self, connection: apsw.Connection, id: int) -> None:
-        """Take the id of the collection."""
         self._connection = connection
         self._id = id
         self._vec0 = f"vgd_vec_{id}"
@@ -100,7 +99,7 @@ class Nearest:
         return list(self._connection.execute(_RANK, (vector.tobytes(), json.dumps(ids))))
 
     def refresh(self, collection: Collection) -> None:
-        """Do now what the next search would have to do first."""
+        """Update the index now instead of during the next search."""
         if collection.rows > EXACT_ROWS:
             self._side_index(collection)
         else:

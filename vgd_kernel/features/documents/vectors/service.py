@@ -1,4 +1,4 @@
-"""The service `Vectors`: nodes that name one file share one store, and so one index in memory.
+"""Implements `Vectors`: nodes that use the same file share one store and its index.
 
 Importing this module is cheap; the libraries load on the thread that first needs them.
 """
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class _Held:
-    """A file that nodes use; `inode` tells when another file has taken its name."""
+    """A reference-counted store; `inode` detects that the file was replaced."""
 
     holders: int = 0
     store: SqliteStore | None = None
@@ -34,7 +34,6 @@ class SharedVectors:
     """Implements `vgd_kernel.features.documents.model.Vectors`."""
 
     def __init__(self) -> None:
-        """Begin without a store."""
         self._held: dict[Path, _Held] = {}
         self._embedders: WeakSet[Embedder] = WeakSet()
         self._lock = threading.Lock()
@@ -90,7 +89,6 @@ class SharedVectors:
         return rows[0][0] if rows else "", {source: count for _, source, count in rows}
 
     def search_among(self, documents: Sequence[Document], **query: Any) -> list[Document]:
-        """See `Vectors`."""
         from vgd_kernel.features.documents.vectors.store import SqliteStore
 
         with contextlib.closing(SqliteStore(Path(":memory:"))) as store:
@@ -98,12 +96,10 @@ class SharedVectors:
             return store.search("attachments", **query)
 
     def loaded_embedder(self, model: str) -> Embedder | None:
-        """See `Vectors`."""
         with self._lock:
             return next((each for each in self._embedders if each.model == model), None)
 
     def stored_vectors(self, model: str, texts: Sequence[str]) -> dict[str, Any]:
-        """See `Vectors`."""
         vectors: dict[str, Any] = {}
         for path in list(self._held):
             with contextlib.suppress(FlowError):  # the nodes that use this store will say so
@@ -112,14 +108,12 @@ class SharedVectors:
         return vectors
 
     def embedder(self, choice: EmbeddingChoice) -> Embedder:
-        """See `Vectors`."""
         embedder = _embedder(choice)
         with self._lock:
             self._embedders.add(embedder)
         return embedder
 
     def reranker(self, model: str) -> Reranker:
-        """See `Vectors`."""
         from vgd_kernel.features.documents.vectors.encoders import CrossEncoder
 
         return CrossEncoder(model)

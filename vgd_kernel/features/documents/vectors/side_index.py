@@ -1,12 +1,11 @@
-"""The approximate index beside a large collection: it proposes candidates, the table ranks them.
+"""The approximate faiss index of a large collection; it proposes candidates for exact ranking.
 
-It is faiss's inverted file with 8 bits a dimension. usearch would be the smaller library, but with
-its wheel (2.26) a process dies of a segmentation fault when it imports onnxruntime afterwards, and
-a notebook's order of imports is not ours to choose. An inverted file is also built in seconds where
-a graph takes a minute, and rows can be removed from it.
+It is an inverted file (IVF) with 8 bits per dimension. usearch is smaller, but its wheel (2.26)
+segfaults if onnxruntime is imported after it, and we cannot control a notebook's import order. An
+inverted file also builds in seconds where a graph takes a minute, and supports removal.
 
-How many lists a search must look into depends on the data, so each build measures it: it finds the
-true neighbours of some rows and sees in which lists they lie.
+The number of lists to probe depends on the data, so each build measures it by finding which lists
+contain the true neighbors of sample rows.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ TRAINING_ROWS_PER_LIST = 40
 TRIAL_QUERIES = 200
 TRIAL_RECALL = 0.995
 MARGIN = 1.5
-"""Questions lie farther from the passages than the trial's queries, which are passages."""
+"""Real questions are farther from the passages than the trial queries, which are passages."""
 
 LEAST_PROBES = 8
 
@@ -108,7 +107,7 @@ class SideIndex:
         return zlib.crc32(data)
 
     def suits(self, rows: int) -> bool:
-        """Tell whether its lists still suit a collection: half of it was there to shape them."""
+        """Return whether the lists still fit: half of the rows existed at training time."""
         return bool(np.searchsorted(self.ids, self._trained_until, "right") * 2 >= rows)
 
     def add(self, ids: Ids, read: ReadVectors) -> None:

@@ -1,4 +1,4 @@
-"""People's own SQL over ``vec0`` tables, made to mean what it says.
+"""Adapts users' SQL for ``vec0`` tables: binds vectors and fixes the ``distance`` alias.
 
 Every ``vec0`` table has a hidden column ``distance``, which is NULL unless the query has ``MATCH``.
 In ``WHERE``, SQLite takes a column before an alias of the same name. So this finds nothing, without
@@ -19,7 +19,7 @@ import apsw
 import numpy as np
 
 ALIAS = "vgd_distance"
-"""What the column is called instead; whoever shows the names of columns changes it back."""
+"""The replacement alias; code that displays column names changes it back."""
 
 _TOKEN = re.compile(r"""'[^']*'|--[^\n]*|/\*.*?\*/|"[^"]*"|`[^`]*`|\[[^\]]*\]|[:@$]?\w+|\S""", re.S)
 _DISTANCES = """SELECT hidden FROM json_each(?) word, pragma_table_xinfo(word.value)

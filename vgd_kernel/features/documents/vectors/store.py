@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 MOST_RESULTS = 1000
 MOST_RUNS = 50
-"""Of an evaluation, in its report; the table keeps all."""
+"""The limit of runs in an evaluation's report; the table keeps all."""
 
 _INSERT = """INSERT INTO vgd_chunks (collection, embedding, hash, source, metadata, heading, text)
     SELECT ?, * FROM (VALUES {rows})"""
@@ -78,7 +78,7 @@ class SqliteStore:
 
     @contextlib.contextmanager
     def using(self) -> Iterator[apsw.Connection]:
-        """Have the connection alone; SQLite's errors become errors for people."""
+        """Lock the connection, and translate SQLite errors to `FlowError`."""
         with self._lock:
             try:
                 yield self._connection
@@ -86,7 +86,6 @@ class SqliteStore:
                 raise explain(error, self.path) from None
 
     def close(self) -> None:
-        """Close the file."""
         with self._lock:
             self._nearest.clear()
             self._passing.cache_clear()
@@ -354,7 +353,7 @@ class SqliteStore:
             ]
             among = self._among(target, where)
             depth = count
-            while True:  # deeper only where doubles have taken the places
+            while True:  # search deeper only if duplicates have displaced results
                 scores, distances = self._rank(target, queries, depth, among)
                 passages = self._passages(scores, distances, count)
                 if len(passages) == count or len(scores) < depth or depth >= MOST_RESULTS:
@@ -422,7 +421,7 @@ class SqliteStore:
         return self._passing(collection.revision, filter.sql, tuple(filter.parameters))
 
     def _select_passing(self, revision: int, statement: str, parameters: tuple[Any, ...]) -> Ids:
-        """Return the chunks that pass a filter; the revision only keeps the cache honest."""
+        """Return the chunks that pass a filter; ``revision`` only invalidates the cache."""
         return np.unique(select_ids(self._connection, statement, parameters))
 
     def record(self, name: str, scores: Mapping[str, Any]) -> list[dict[str, Any]]:

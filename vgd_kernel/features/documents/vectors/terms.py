@@ -1,4 +1,4 @@
-"""The terms of passages and questions, in any script.
+"""Tokenizes passages and questions for full-text search, in any script.
 
 FTS5 splits text at spaces and punctuation. Chinese, Japanese, Thai, Lao, Khmer and Burmese have no
 spaces between words, and Korean attaches particles to them. Such runs become overlapping pairs of

@@ -1,4 +1,4 @@
-"""Search by words (FTS5, BM25), and its fusion with the search by vectors.
+"""Keyword search (FTS5, BM25), and its fusion with vector search.
 
 Scores are added, not ranks, because ranks hide how clearly a passage wins (Bruch, Gai and Ingber,
 "An analysis of fusion functions for hybrid retrieval", 2023). BM25 is divided by the weight of the
@@ -24,7 +24,7 @@ from vgd_kernel.features.documents.vectors.terms import (
 )
 
 VECTOR_WEIGHT = 1.0
-"""Of the cosine similarity, where all words of a question weigh 1."""
+"""The weight of the cosine similarity, where all words of a question weigh 1."""
 
 MOST_VECTOR_IDF = 20
 """Its limit in BM25's units: many rare words outweigh a model that may not know their language."""
@@ -36,10 +36,10 @@ UNKNOWN_LANGUAGE_WEIGHT = 0.6
 """The limit for an English model's vectors of a question that may not be English."""
 
 FOREIGN_SHARE = 0.15
-"""Of their weight, for an English model's vectors of a question in another script."""
+"""The weight factor for an English model's vectors of a question in another script."""
 
 ABSENT_PAIR_SHARE = 0.5
-"""Of its weight, for a pair of characters that no passage has; it often spans two words."""
+"""The weight factor for a character pair that no passage has; it often spans two words."""
 
 RANK_OFFSET, WORDS_VOTE = 5, 1.05
 """They define the scale of `reported_scores`, which flows depend on."""
@@ -69,7 +69,7 @@ def best(
 
 
 class Matches(NamedTuple):
-    """How well chunks match the words of a question.
+    """The keyword scores of chunks for a question.
 
     Attributes:
         sums: BM25 with Lucene's IDF.
