@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from vgd_kernel.cli import progress
-from vgd_kernel.features.jobs.cli import watching
+from vgd_kernel.features.jobs.cli import progress as watching
 
 SCRIPT = """
 from vgd_kernel.cli.progress import Progress

@@ -10,8 +10,8 @@ from waiting import wait_until
 
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.folder import LOG
-from vgd_kernel.features.jobs.running.output_limits import MOST_PRINTED
-from vgd_kernel.features.jobs.running.process import MOST_LOG_BYTES, TAIL_BYTES
+from vgd_kernel.features.jobs.running.notebook_client import MAX_PRINTED
+from vgd_kernel.features.jobs.running.process import MAX_LOG_BYTES, TAIL_BYTES
 from vgd_kernel.features.jobs.running.runner import Runner
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
@@ -70,7 +70,7 @@ finally:
     assert not (tmp_path / "later").exists()
     copy = (tmp_path / "r1" / "a.ipynb").read_text()
     assert copy.count("output truncated: a cell may print 5 MB") == 1
-    assert MOST_PRINTED < len(copy) < MOST_PRINTED + 100_000
+    assert MAX_PRINTED < len(copy) < MAX_PRINTED + 100_000
     assert "output truncated" in (tmp_path / "r1" / LOG).read_text()
 
 
@@ -105,7 +105,7 @@ return msg"""
     cleaned = {path.stem for path in tmp_path.glob("*.cleaned")}
     assert cleaned == {"thread", "process", "async", "step", "loop"}, log[-2000:].strip("x")
     assert log.count("log truncated at its limit of 10 MB") == 1
-    assert len(log) < MOST_LOG_BYTES + TAIL_BYTES + 1000
+    assert len(log) < MAX_LOG_BYTES + TAIL_BYTES + 1000
 
 
 async def test_confined_code_knows_the_due_time_and_cleans_up(tmp_path):

@@ -15,8 +15,8 @@ from vgd_kernel.engine.compile import compile_flow
 from vgd_kernel.features.deployments.modules import installed_modules, needed_modules
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.deployments.type_names import OVERRIDES, named_for
+from vgd_kernel.features.jobs.running.cluster_runs import refuse_unsupported
 from vgd_kernel.features.jobs.running.node_types import missing_package, text_for_worker
-from vgd_kernel.features.jobs.running.old_workers import refuse_unsupported
 from vgd_kernel.features.jobs.running.orders import Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.tables.nodes.forecast import Forecast

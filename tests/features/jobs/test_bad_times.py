@@ -22,7 +22,7 @@ MINUTELY = {"target": "report.ipynb", "trigger": {"kind": "cron", "cron": "* * *
 def disk(store, monkeypatch):
     """Fill and free the disk of the store: SQLite may have no further page."""
     monkeypatch.setattr("vgd_kernel.features.jobs.execution.WRITE_AGAIN_S", 0.01)
-    monkeypatch.setattr("vgd_kernel.features.jobs.due_times.LOOK_AGAIN_S", 0.01)
+    monkeypatch.setattr("vgd_kernel.features.jobs.due_times.RETRY_S", 0.01)
 
     def fill(*, full):
         pages = store._database.read("PRAGMA page_count")[0][0] if full else 1_000_000

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from vgd_kernel.features.jobs.running.cache import key_of
-from vgd_kernel.features.jobs.running.old_workers import refuse_unsupported
+from vgd_kernel.features.jobs.running.cluster_runs import refuse_unsupported
 from vgd_kernel.features.jobs.running.parameters import TargetError
 
 DATED = 'flow.add("write table", path="out-{date}.csv")'

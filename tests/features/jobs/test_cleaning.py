@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.features.jobs.calling import remove_copies
+from vgd_kernel.features.jobs.launcher import remove_copies
 from vgd_kernel.features.jobs.model import JobRun
 
 

@@ -8,12 +8,12 @@ from hypothesis import strategies as st
 
 from vgd_kernel.features.jobs.decisions import (
     Limits,
+    decide_due,
     due_by,
     follows,
     latest_due,
     new_run,
     next_try_s,
-    turn,
 )
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.store.jobs import DueJob
@@ -30,7 +30,7 @@ def job(trigger=MINUTELY, **fields):
 
 def taken(found, now, busy=0):
     numbers = count(1)
-    return turn(found, now, busy=busy, limits=LIMITS, new_id=lambda: str(next(numbers)))
+    return decide_due(found, now, busy=busy, limits=LIMITS, new_id=lambda: str(next(numbers)))
 
 
 def states(turned):

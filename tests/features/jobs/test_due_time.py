@@ -6,7 +6,7 @@ from datetime import datetime
 import pytest
 
 from vgd_kernel.features.jobs.backfill import plan
-from vgd_kernel.features.jobs.decisions import Limits, turn
+from vgd_kernel.features.jobs.decisions import Limits, decide_due
 from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.running.due_time import due_source, due_value
@@ -174,7 +174,7 @@ async def test_a_backfill_survives_a_restart_and_loses_no_run_to_any_limit(begin
     await first.close()
 
     second = await begin(settings=settings)
-    regular = turn(
+    regular = decide_due(
         DueJob(job, at("2026-03-28T00:30+01:00")), at("2026-03-28T00:30+01:00"),
         busy=second.execution.line.busy(job.id), limits=Limits(waiting=1), new_id=str,
     )  # fmt: skip

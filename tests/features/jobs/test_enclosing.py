@@ -12,19 +12,18 @@ from aiosmtpd.smtp import SMTP
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 from pypdf import PdfReader
 
-from vgd_kernel.features.jobs import enclosing
-from vgd_kernel.features.jobs.checks import Checks
-from vgd_kernel.features.jobs.enclosing import enclose
+from vgd_kernel.features.jobs import report_attachments
 from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notify
-from vgd_kernel.features.jobs.notifier import Notifier
+from vgd_kernel.features.jobs.notifier import Notifier, notices
+from vgd_kernel.features.jobs.report_attachments import attach_report
 from vgd_kernel.features.jobs.run_page import PLOTLY, notebook_page
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.notices import NoticeTable
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.features.jobs.telling import notices
+from vgd_kernel.features.jobs.validation import JobValidator
 from vgd_kernel.features.tables import pdf
 from vgd_kernel.services.store import Store
 
@@ -114,9 +113,9 @@ def test_a_success_after_a_failure_is_told_once():
 
 def test_what_cannot_be_attached_is_named_and_the_page_stands_in_for_the_pdf(root, monkeypatch):
     monkeypatch.setattr(pdf, "BROWSERS", ())
-    monkeypatch.setattr(enclosing, "MOST_BYTES", 10_000)
+    monkeypatch.setattr(report_attachments, "MAX_BYTES", 10_000)
     (root / RUN.files[0]).write_bytes(b"1\n" * 6000)
-    attachments, remarks = enclose(RunReport(root, "Woche", RUN), "Woche", ["pdf", "tables"])
+    attachments, remarks = attach_report(RunReport(root, "Woche", RUN), "Woche", ["pdf", "tables"])
     assert [each.name for each in attachments] == ["Woche.html"]
     assert [remark.partition(" is not attached")[0] for remark in remarks] == [
         "Woche.pdf",
@@ -145,7 +144,7 @@ def test_the_page_of_a_notebook_has_its_figures_and_no_code():
 @pytest.mark.parametrize("notify", [{"to": "log"}, {"on": ["failure"]}])
 def test_attachments_that_nobody_would_get_are_refused(root, notify):
     with pytest.raises(FieldError) as refused:
-        Checks(root).check(job_with(attach=["pdf"], **notify), 0)
+        JobValidator(root).check(job_with(attach=["pdf"], **notify), 0)
     assert refused.value.problems[0][0] == "notify.0.attach"
 
 

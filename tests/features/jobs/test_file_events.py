@@ -68,8 +68,8 @@ async def test_the_system_tells_who_waits_for_files_and_nobody_else(tmp_path):
         while not (events.is_quiet("deep") and events.is_quiet("flat")):
             await heard.wait()
             heard.clear()
-            events.look_begins("deep")
-            events.look_begins("flat")
+            events.start_scan("deep")
+            events.start_scan("flat")
 
     async with asyncio.timeout(60):
         await quiet()
@@ -109,6 +109,6 @@ async def test_with_more_folders_than_the_system_watches_nothing_is_ever_quiet(
     events = FileEvents(lambda: None)
     events.follow({"job": place_of(tmp_path, "**/*.csv")})
     await until(lambda: "watch limit reached" in caplog.text)
-    events.look_begins("job")
+    events.start_scan("job")
     assert not events.is_quiet("job")
     await events.close()

@@ -6,10 +6,10 @@ import os
 import pytest
 from waiting import until, until_value
 
-from vgd_kernel.features.jobs.files import Look, look, pause_s, settled
+from vgd_kernel.features.jobs.file_trigger import Scan, look, pause_s, settled
 from vgd_kernel.features.jobs.running.written import PROGRAM, WRITTEN
 from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.features.jobs.store.job_files import JobFileTable
+from vgd_kernel.features.jobs.store.triggers import JobFileTable
 
 WAITING = {
     "target": "report.ipynb",
@@ -40,7 +40,7 @@ def test_a_file_has_changed_when_it_is_new_and_nobody_writes_it_any_more(
      (True, {"quiet": True}, 400)],
 )  # fmt: skip
 def test_files_are_looked_at_seldom_where_the_system_tells_of_no_change(settled, told, pause):
-    look = Look(ended=0, took_s=1, settled=settled)
+    look = Scan(ended=0, took_s=1, settled=settled)
     assert pause_s(look, 2, look_s=1, **told) == pause
 
 

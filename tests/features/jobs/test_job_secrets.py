@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from vgd_kernel.features.jobs.checks import Checks, read_job
 from vgd_kernel.features.jobs.errors import FieldError
+from vgd_kernel.features.jobs.validation import JobValidator, read_job
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore
 
@@ -27,7 +27,7 @@ def secrets(tmp_path):
 def checks(root, secrets):
     flow = [{"id": "t", "type": "tab", "env": ROWS}, {"id": "n", "type": "inject", "z": "t"}]
     (root / "a.flow.json").write_text(json.dumps(flow))
-    return Checks(root, secrets)
+    return JobValidator(root, secrets)
 
 
 def job(**fields):

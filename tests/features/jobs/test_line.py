@@ -3,13 +3,13 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.features.jobs.line import Line, Waiting
+from vgd_kernel.features.jobs.run_queue import QueuedRun, RunQueue
 
 
 def add(line, *runs, at_once=1, ready=0.0):
     """Let runs wait; the first letter of each names its job."""
     for run in runs:
-        line.add(Waiting(run, run[0], at_once), ready=ready, now=0.0)
+        line.add(QueuedRun(run, run[0], at_once), ready=ready, now=0.0)
 
 
 def going(line, now=0.0):
@@ -20,7 +20,7 @@ def going(line, now=0.0):
 
 
 def test_who_came_first_goes_first_but_nobody_waits_for_one_that_may_not_go():
-    line = Line(at_once=2)
+    line = RunQueue(at_once=2)
     add(line, "a1", "a2", "b1", "c1")
     assert going(line) == ["a1", "b1"]
     line.ended("b")
@@ -30,13 +30,13 @@ def test_who_came_first_goes_first_but_nobody_waits_for_one_that_may_not_go():
 
 
 def test_runs_of_a_job_go_side_by_side_when_it_says_so():
-    line = Line(at_once=9)
+    line = RunQueue(at_once=9)
     add(line, "a1", "a2", "a3", at_once=2)
     assert going(line) == ["a1", "a2"]
 
 
 def test_a_later_try_waits_for_its_moment_also_when_the_clock_is_set_back():
-    line = Line(at_once=9)
+    line = RunQueue(at_once=9)
     add(line, "a1", ready=100.0)
     add(line, "b1", ready=50.0)
     assert (going(line, 49.0), line.next_ready()) == ([], 50.0)
@@ -45,7 +45,7 @@ def test_a_later_try_waits_for_its_moment_also_when_the_clock_is_set_back():
 
 
 def test_who_leaves_is_counted_no_more():
-    line = Line(at_once=1)
+    line = RunQueue(at_once=1)
     add(line, "a1", "a2")
     add(line, "a3", ready=9.0)
     assert going(line) == ["a1"]
@@ -56,7 +56,7 @@ def test_who_leaves_is_counted_no_more():
 
 @given(st.lists(st.sampled_from("abc"), max_size=30), st.integers(1, 4), st.integers(1, 3))
 def test_never_more_go_than_may_and_all_have_their_turn(jobs, at_once, of_job):
-    line = Line(at_once)
+    line = RunQueue(at_once)
     names = [f"{job}{number}" for number, job in enumerate(jobs)]
     add(line, *names, at_once=of_job)
     gone, now = [], []
@@ -69,10 +69,10 @@ def test_never_more_go_than_may_and_all_have_their_turn(jobs, at_once, of_job):
 
 
 def test_a_run_that_another_one_waits_for_goes_though_all_places_are_taken():
-    line = Line(1)
-    line.add(Waiting("outer", "a", 1), ready=0, now=0)
+    line = RunQueue(1)
+    line.add(QueuedRun("outer", "a", 1), ready=0, now=0)
     assert line.next(0).run == "outer"
-    line.add(Waiting("other", "b", 1), ready=0, now=0)
-    line.add(Waiting("inner", "c", 1, awaited=True), ready=0, now=0)
+    line.add(QueuedRun("other", "b", 1), ready=0, now=0)
+    line.add(QueuedRun("inner", "c", 1, awaited=True), ready=0, now=0)
     assert line.next(0).run == "inner"
     assert line.next(0) is None

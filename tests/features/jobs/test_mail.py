@@ -8,7 +8,7 @@ from nbformat.v4 import new_code_cell, new_notebook, new_output
 from waiting import until
 
 from vgd_kernel.features.jobs import mail
-from vgd_kernel.features.jobs.courier import Courier, Letter
+from vgd_kernel.features.jobs.delivery import Notification, NotificationSender
 from vgd_kernel.features.jobs.run_page import notebook_page, results_page
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.settings import ScheduleSettings
@@ -55,9 +55,9 @@ async def test_readers_get_no_code_and_the_owner_learns_who_was_refused(
 @pytest.mark.asyncio
 async def test_only_recipients_that_were_refused_temporarily_are_tried_again(mailbox):
     mailbox.replies = {"late@a.example": ["450 greylisted"] * 2, "gone@a.example": ["550 gone"]}
-    courier = Courier(ScheduleSettings(mail_server=mailbox.url), None, waits_s=(0,) * 5)
+    courier = NotificationSender(ScheduleSettings(mail_server=mailbox.url), None, waits_s=(0,) * 5)
     to, reasons = "mailto:now@a.example,late@a.example,gone@a.example", []
-    assert not await courier.deliver(Letter(to, "subject", "text", "", {}), reasons.append)
+    assert not await courier.deliver(Notification(to, "subject", "text", "", {}), reasons.append)
     assert [recipients for recipients, _ in mailbox.mails] == [
         ["now@a.example"],
         ["late@a.example"],

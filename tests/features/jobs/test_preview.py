@@ -2,23 +2,23 @@
 
 from datetime import UTC, datetime
 
-from vgd_kernel.features.jobs.checks import Checks
 from vgd_kernel.features.jobs.model import Job
-from vgd_kernel.features.jobs.preview import MOST_A_DAY, coming, preview
+from vgd_kernel.features.jobs.preview import MAX_PER_DAY, coming, preview
+from vgd_kernel.features.jobs.validation import JobValidator
 
 NOW = datetime(2026, 12, 17, 12, 0, tzinfo=UTC).timestamp()
 DAY_S = 86_400.0
 
 
 def test_when_a_job_runs_is_told_though_its_target_is_missing(tmp_path):
-    told = preview({"trigger": {"kind": "interval", "every_s": 60}}, Checks(tmp_path), NOW)
+    told = preview({"trigger": {"kind": "interval", "every_s": 60}}, JobValidator(tmp_path), NOW)
     assert [field for field, _ in told.problems] == ["target"]
     assert (told.when, told.next[:2]) == ("every 1 min", (NOW + 60, NOW + 120))
 
 
 def test_of_a_wrong_trigger_no_times_are_told(tmp_path):
     fields = {"target": "a.ipynb", "trigger": {"kind": "cron", "cron": "99 * * * *"}}
-    told = preview(fields, Checks(tmp_path), NOW)
+    told = preview(fields, JobValidator(tmp_path), NOW)
     assert [field for field, _ in told.problems] == ["trigger.cron", "target"]
     assert (told.when, told.next) == ("", ())
 
@@ -29,4 +29,4 @@ def test_a_job_that_runs_all_the_time_leaves_room_for_the_other_days_of_a_calend
     )
     found = coming([job], NOW, NOW + 3 * DAY_S)
     days = [int((due - NOW) // DAY_S) for _, due in found]
-    assert [days.count(day) for day in range(3)] == [MOST_A_DAY] * 3
+    assert [days.count(day) for day in range(3)] == [MAX_PER_DAY] * 3

@@ -9,7 +9,7 @@ import pytest
 from waiting import until
 
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
-from vgd_kernel.features.jobs.execution import MOST_RESTARTS, STOPPED
+from vgd_kernel.features.jobs.execution import MAX_RESTARTS, STOPPED
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import FlowError
 
@@ -183,7 +183,7 @@ async def test_a_run_that_ends_its_server_again_and_again_fails_in_the_end(
 ):
     job = await schedule.create(REPORT)
     await schedule.run_now(job.id)
-    for _ in range(MOST_RESTARTS + 1):
+    for _ in range(MAX_RESTARTS + 1):
         await runner.began.wait()
         await schedule.close()
         runner.began.clear()

@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep
-from vgd_kernel.features.jobs.store.jobs import JobTable, Turn
+from vgd_kernel.features.jobs.store.jobs import DueUpdate, JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.services.store import Store
 from vgd_kernel.services.store.migrations import MIGRATIONS
@@ -46,8 +46,8 @@ def test_a_due_time_is_taken_once_whoever_else_has_read_it(store):
     store[JobTable].put(job("j2"), due=61.0)
     assert store[JobTable].next_due() == 60.0
     (found,) = store[JobTable].due(60.0, most=10)
-    assert store[JobTable].take([Turn(found, [run("r1")], 120.0, 60.0)]) == [run("r1")]
-    assert store[JobTable].take([Turn(found, [run("r2")], 120.0, 60.0)]) == []
+    assert store[JobTable].take([DueUpdate(found, [run("r1")], 120.0, 60.0)]) == [run("r1")]
+    assert store[JobTable].take([DueUpdate(found, [run("r2")], 120.0, 60.0)]) == []
     assert [each.id for each in store[RunTable].of("j1")] == ["r1"]
     (again, other) = store[JobTable].all()
     assert (again.due, again.had, other.due) == (120.0, 60.0, 61.0)

@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel.features.jobs.model import Job, JobRun
-from vgd_kernel.features.jobs.telling import notices, text
+from vgd_kernel.features.jobs.notifier import notices, text
 
 HOUR = 3600.0
 

@@ -6,7 +6,7 @@ from aiohttp import web
 from aiohttp.test_utils import TestServer
 from waiting import until
 
-from vgd_kernel.features.jobs.courier import Courier
+from vgd_kernel.features.jobs.delivery import NotificationSender
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.store import AlertTable
@@ -29,7 +29,7 @@ class Plant:
         if self.alerts is not None:
             await self.alerts.close()
         settings = TelemetrySettings(**{"alert_to": "flow:pager/in", **settings})
-        courier = Courier(ScheduleSettings(), self.send, waits_s=(0, 3600))
+        courier = NotificationSender(ScheduleSettings(), self.send, waits_s=(0, 3600))
         self.alerts = Alerts(
             self.store[AlertTable], settings, self.folder, courier, clock=lambda: self.time_s
         )

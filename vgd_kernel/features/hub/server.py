@@ -20,7 +20,7 @@ def setup(platform: Platform) -> Hooks:
     deployments, collector = platform[Deployments], platform[Collector]
     space = settings[ScheduleSettings].space_name
     meter = Meter(space, store, deployments, lambda: collector.latest)
-    platform[Runner].on_going = meter.follow
+    platform[Runner].on_start = meter.follow
     usage = Usage(
         platform.root,
         store,

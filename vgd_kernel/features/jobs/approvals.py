@@ -13,6 +13,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import difflib
+import hashlib
+import json
 import os
 import time
 from collections.abc import AsyncIterator
@@ -20,15 +22,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.jobs.job_code import (
-    CODE_SUFFIXES,
-    digest,
-    file_digest,
-    listing,
-    text_of,
-    used_files,
-)
 from vgd_kernel.features.jobs.model import Job
+from vgd_kernel.features.jobs.running.cache import canvas_changes, local_code
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.store.approvals import Approval, ApprovalTable
 from vgd_kernel.features.jobs.store.jobs import JobTable
@@ -115,13 +110,13 @@ class Approvals:
         changes = {}
         for id in self._table.jobs():
             files, marks, changed = self._compared.get(id, ([], None, []))
-            if _marks(files) != marks:
+            if _file_stamps(files) != marks:
                 row, approval = self._jobs.get(id), self._table.get(id)
                 if row is None or approval is None:
                     continue
                 files = [self._root / path for path in (row.job.target, *approval.uses)]
                 files += {file.parent for file in files}  # a new file may hide a module
-                marks = _marks(files)
+                marks = _file_stamps(files)
                 changed = self._changed(row.job, approval)
                 self._compared[id] = files, marks, changed
             if changed:
@@ -183,7 +178,7 @@ class Approvals:
             jobs = await asyncio.to_thread(self._unchanged_jobs, path, may_schedule)
             if not may_schedule:
                 self._edits += 1
-                await asyncio.to_thread(self._hold, jobs)
+                await asyncio.to_thread(self._pin, jobs)
                 if running := [job.name for job in jobs if job.id in self._running]:
                     raise ApprovalConflictError(
                         f"{path} was not saved: job {running[0]} is running it. Save it again "
@@ -227,7 +222,7 @@ class Approvals:
                 jobs.append(job)
         return jobs
 
-    def _hold(self, jobs: list[Job]) -> None:
+    def _pin(self, jobs: list[Job]) -> None:
         for job in jobs:
             if self._table.get(job.id) is None:
                 self._put(job, self._current(job, ""))
@@ -272,7 +267,7 @@ def _differing(old: dict[str, str], new: dict[str, str]) -> list[str]:
     return sorted({path for path, _ in old.items() ^ new.items()})
 
 
-def _marks(files: list[Path]) -> list[tuple[int, int] | None]:
+def _file_stamps(files: list[Path]) -> list[tuple[int, int] | None]:
     marks: list[tuple[int, int] | None] = []
     for file in files:
         try:
@@ -281,3 +276,86 @@ def _marks(files: list[Path]) -> list[tuple[int, int] | None]:
         except OSError:
             marks.append(None)
     return marks
+
+
+# The code of a job: its notebook or flow, and the local files that it uses.
+#
+# Outputs, formatting and data files do not count.
+
+CODE_SUFFIXES = (".json", ".ipynb", ".py", ".R", ".sh")
+
+
+def text_of(file: Path) -> str:
+    """Return the content of a file; an empty string if it cannot be read."""
+    try:
+        return file.read_text("utf-8")
+    except (OSError, ValueError):
+        return ""
+
+
+def listing(file: Path, text: str) -> str:
+    """Return only the code in a file's content, in lines that can be diffed."""
+    try:
+        if file.suffix == ".json":
+            entries = FlowDocument.from_json(text).canonical()
+            return json.dumps([*map(_without_credentials, entries)], indent=1, ensure_ascii=False)
+        if file.suffix == ".ipynb":
+            return "\n".join(_notebook_lines(file, json.loads(text)))
+    except (FlowSyntaxError, ValueError, LookupError, TypeError, AttributeError):
+        pass  # it does not run, either
+    return text
+
+
+def _without_credentials(entry: dict[str, Any]) -> dict[str, Any]:
+    return (
+        {**entry, "credentials": sorted(entry["credentials"])} if "credentials" in entry else entry
+    )
+
+
+def _notebook_lines(file: Path, notebook: dict[str, Any]) -> list[str]:
+    notebook.setdefault("metadata", {})
+    lines = [f"# kernel: {notebook['metadata'].get('kernelspec', {}).get('name', '')}"]
+    for cell in notebook["cells"]:
+        tags = cell.get("metadata", {}).get("tags", ())
+        lines += [" ".join(("# %%", cell["cell_type"], *tags)), "".join(cell["source"])]
+    if changes := canvas_changes(file, notebook):
+        lines += ["# %% canvas", json.dumps(changes, indent=1, ensure_ascii=False)]
+    return lines
+
+
+def digest(text: str) -> str:
+    """Return the SHA-256 of a text."""
+    return hashlib.sha256(text.encode(errors="backslashreplace")).hexdigest()
+
+
+def file_digest(file: Path) -> str:
+    """Return the digest of the code in a file."""
+    try:
+        return digest(listing(file, file.read_bytes().decode(errors="backslashreplace")))
+    except OSError:
+        return ""
+
+
+def used_files(target: Path, text: str, root: Path) -> set[Path]:
+    """Return the modules, scripts, flows and notebooks that a content of a target seems to use."""
+    files, pending = {target}, [(target, text)]
+    while pending:
+        file, content = pending.pop()
+        if not file.parent.is_dir():
+            continue
+        named = {file.parent / name for name in local_code(file, [listing(file, content)])}
+        for step in _steps(content) if file.suffix == ".json" else ():
+            named |= {Path(os.path.normpath(folder / step)) for folder in (file.parent, root)}
+        for other in named - files:
+            files.add(other)
+            if other.suffix in (".json", ".ipynb"):  # `local_code` follows modules itself
+                pending.append((other, text_of(other)))
+    return {file for file in files - {target} if os.path.isfile(file)}  # noqa: PTH113
+
+
+def _steps(text: str) -> list[str]:
+    try:
+        entries = FlowDocument.from_json(text)
+    except FlowSyntaxError:
+        return []
+    return [str(entry.get("notebook")) for entry in entries if entry["type"] == "notebook"]

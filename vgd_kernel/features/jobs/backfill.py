@@ -13,12 +13,12 @@ from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 from typing import Any
 
-from vgd_kernel.features.jobs.checks import Checks
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import Execution
-from vgd_kernel.features.jobs.model import ENDED, MOST_BACKFILL_RUNS, Job, JobRun, TimeTrigger
+from vgd_kernel.features.jobs.model import ENDED, MAX_BACKFILL_RUNS, Job, JobRun, TimeTrigger
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import due_between, due_text, read_time
+from vgd_kernel.features.jobs.validation import JobValidator
 from vgd_kernel.services.store import Store
 
 
@@ -57,13 +57,13 @@ def plan(
         raise FieldError(
             ("end", f"The end time {end} is before the start time {start}. Swap them.")
         )
-    times = due_between(job, first, min(last, now), most=MOST_BACKFILL_RUNS + 1)
+    times = due_between(job, first, min(last, now), most=MAX_BACKFILL_RUNS + 1)
     if not times:
         text = f"Job {job.name} is not due between {start} and {end or 'now'}. Widen the range."
         raise FieldError(("start", text))
-    if len(times) > MOST_BACKFILL_RUNS:
+    if len(times) > MAX_BACKFILL_RUNS:
         text = (
-            f"The range has more than {MOST_BACKFILL_RUNS} due times, the limit for one backfill. "
+            f"The range has more than {MAX_BACKFILL_RUNS} due times, the limit for one backfill. "
             f"End it at {due_text(job, times[-2])}, and backfill the rest separately."
         )
         raise FieldError(("end", text))
@@ -104,7 +104,7 @@ class Backfills:
     """Starts, lists and cancels backfills. Use it only on the scheduler's event loop."""
 
     def __init__(
-        self, store: Store, execution: Execution, checks: Checks, clock: Callable[[], float]
+        self, store: Store, execution: Execution, checks: JobValidator, clock: Callable[[], float]
     ) -> None:
         self._store = store
         self._execution = execution

@@ -75,13 +75,13 @@ class JobCalls(BaseClient):
             FlowError: No job matches, or several have this name.
         """
         jobs = self.jobs()
-        found = [each for each in jobs if each["id"] == job]
-        found = found or [each for each in jobs if each["name"] == job]
-        if len(found) == 1:
-            return found[0]
-        if found:
-            ids = ", ".join(each["id"] for each in found)
-            raise FlowError(f"{len(found)} jobs are named {job!r}. Use one of their IDs: {ids}.")
+        matches = [each for each in jobs if each["id"] == job]
+        matches = matches or [each for each in jobs if each["name"] == job]
+        if len(matches) == 1:
+            return matches[0]
+        if matches:
+            ids = ", ".join(each["id"] for each in matches)
+            raise FlowError(f"{len(matches)} jobs are named {job!r}. Use one of their IDs: {ids}.")
         names = ", ".join(sorted({each["name"] for each in jobs})) or "none"
         raise FlowError(f"Job {job!r} was not found. Available jobs: {names}.")
 
@@ -186,11 +186,11 @@ class JobCalls(BaseClient):
         path = url_path("jobs", job, "runs", run)
         while True:
             wait_s = min(POLL_S, max(0.0, deadline - time.monotonic()))
-            found = self._ask_for_run(path, wait_s)
-            if found["state"] in ENDED or wait_s == 0.0:
-                return found
+            status = self._get_run(path, wait_s)
+            if status["state"] in ENDED or wait_s == 0.0:
+                return status
 
-    def _ask_for_run(self, path: str, wait_s: float) -> Json:
+    def _get_run(self, path: str, wait_s: float) -> Json:
         """Request a run, retrying on status 503, which occurs while the leader changes."""
         for _ in range(ASK_AGAIN):
             try:

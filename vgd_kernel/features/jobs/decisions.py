@@ -17,7 +17,7 @@ from vgd_kernel.features.jobs.model import (
     RunState,
     utc_text,
 )
-from vgd_kernel.features.jobs.store.jobs import DueJob, Turn
+from vgd_kernel.features.jobs.store.jobs import DueJob, DueUpdate
 from vgd_kernel.features.jobs.timetable import due_text, next_due
 from vgd_kernel.system.retry import backoff_s
 
@@ -44,33 +44,33 @@ class Limits:
     waiting: int = 100
 
 
-def turn(
-    found: DueJob, now: float, *, busy: int, limits: Limits, new_id: Callable[[], str]
-) -> Turn:
+def decide_due(
+    row: DueJob, now: float, *, busy: int, limits: Limits, new_id: Callable[[], str]
+) -> DueUpdate:
     """Return the runs and next due time of a due job with ``busy`` active or queued runs."""
-    job = found.job
-    assert found.due is not None, "only what has a due time has a turn"
-    assert found.due <= now, "only what is due has a turn"
-    latest = latest_due(job, found.due, now, most=limits.caught_up + 1)
+    job = row.job
+    assert row.due is not None, "only what has a due time has a turn"
+    assert row.due <= now, "only what is due has a turn"
+    latest = latest_due(job, row.due, now, most=limits.caught_up + 1)
     missed = [due for due in latest if due < now - limits.late_s]
-    wanted = [due for due in latest if due >= now - limits.late_s]
+    due_times = [due for due in latest if due >= now - limits.late_s]
     runs: list[JobRun] = []
     if missed and job.catch_up == "skip":
-        runs.append(_left_out(job, missed[-1], _MISSED.format(utc_text(missed[-1])), new_id()))
+        runs.append(_skipped_run(job, missed[-1], _MISSED.format(utc_text(missed[-1])), new_id()))
     elif job.catch_up == "all":
-        wanted = [*missed, *wanted]
-        if len(wanted) > limits.caught_up:
-            first = wanted.pop(0)
+        due_times = [*missed, *due_times]
+        if len(due_times) > limits.caught_up:
+            first = due_times.pop(0)
             reason = _TOO_MANY.format(utc_text(first), limits.caught_up)
-            runs.append(_left_out(job, first, reason, new_id()))
-    elif not wanted:  # once; a run that is on time stands for the missed ones, too
-        wanted = missed[-1:]
+            runs.append(_skipped_run(job, first, reason, new_id()))
+    elif not due_times:  # once; a run that is on time stands for the missed ones, too
+        due_times = missed[-1:]
     if missed and job.catch_up == "all":  # or all but the first would be skipped as overlapping
         job = job.model_copy(update={"when_busy": "wait"})
-    for due in wanted:
+    for due in due_times:
         runs.append(new_run(job, due, id=new_id(), busy=busy, limits=limits))
         busy += runs[-1].state == "queued"
-    return Turn(found, runs, next_due(job, max(now, latest[-1])), latest[-1])
+    return DueUpdate(row, runs, next_due(job, max(now, latest[-1])), latest[-1])
 
 
 _MISSED = (
@@ -111,7 +111,7 @@ def new_run(
         due = after.model_dump(include={"due_time", "due_parameter", "backfill"})
     reason = "" if due.get("backfill") else _refusal(job, busy, limits)
     if reason:
-        return _left_out(job, scheduled, reason, id).model_copy(update=due)
+        return _skipped_run(job, scheduled, reason, id).model_copy(update=due)
     parameters = dict(job.parameters)
     if isinstance(job.trigger, EventTrigger) and job.trigger.parameter:
         parameters[job.trigger.parameter] = value
@@ -138,8 +138,8 @@ def follows(job: Job, state: RunState) -> bool:
     """Return whether an upstream run that ended in this state triggers a job."""
     if job.paused or not isinstance(job.trigger, JobTrigger):
         return False
-    wanted = {"success": {"succeeded"}, "failure": {"failed"}}
-    return state in wanted.get(job.trigger.when, {"succeeded", "failed", "cancelled"})
+    states = {"success": {"succeeded"}, "failure": {"failed"}}
+    return state in states.get(job.trigger.when, {"succeeded", "failed", "cancelled"})
 
 
 def latest_due(job: Job, since: float, now: float, *, most: int) -> list[float]:
@@ -152,12 +152,12 @@ def latest_due(job: Job, since: float, now: float, *, most: int) -> list[float]:
     while True:
         begin = now - span
         due = since if begin <= since else next_due(job, begin)
-        found: list[float] = []
+        times: list[float] = []
         while due is not None and due <= now:
-            found.append(due)
+            times.append(due)
             due = next_due(job, due)
-        if begin <= since or len(found) >= most:
-            return found[-most:]
+        if begin <= since or len(times) >= most:
+            return times[-most:]
         span *= 2
 
 
@@ -169,9 +169,9 @@ def next_try_s(job: Job, run: JobRun) -> float | None:
     return backoff_s(run.attempt - 1, retries.delay_s, retries.most_s, factor=retries.factor)
 
 
-def due_by(found: DueJob, now: float) -> float | None:
+def due_by(row: DueJob, now: float) -> float | None:
     """Return a job's next due time after the clock may have been set back to ``now``."""
-    job, due, had = found.job, found.due, found.had
+    job, due, had = row.job, row.due, row.had
     if job.paused or (due is not None and due <= now) or isinstance(job.trigger, OnceTrigger):
         return due
     if had is None or had <= now or had - now > CORRECTION_S or _follows_time(job):
@@ -188,7 +188,7 @@ def _follows_time(job: Job) -> bool:
     return any(field.startswith("*") for field in job.trigger.cron.split()[-5:-3])
 
 
-def _left_out(job: Job, due: float, reason: str, id: str) -> JobRun:
+def _skipped_run(job: Job, due: float, reason: str, id: str) -> JobRun:
     return JobRun(
         id=id, job=job.id, state="skipped", scheduled=due, due_time=due_text(job, due),
         finished=due, error=f"skipped: {reason}",

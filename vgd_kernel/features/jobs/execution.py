@@ -10,15 +10,14 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Protocol, TypeVar
 
-from vgd_kernel.features.jobs.calling import Calls, reason_of
 from vgd_kernel.features.jobs.decisions import Limits, follows, new_run, next_try_s
 from vgd_kernel.features.jobs.histories import trim_histories
-from vgd_kernel.features.jobs.line import Line, Waiting
+from vgd_kernel.features.jobs.launcher import RunLauncher, reason_of
 from vgd_kernel.features.jobs.model import Job, JobRun, Progress, RunState
-from vgd_kernel.features.jobs.notifier import Notifier
+from vgd_kernel.features.jobs.notifier import Notifier, notices
+from vgd_kernel.features.jobs.run_queue import QueuedRun, RunQueue
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.features.jobs.telling import notices
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.sqlite import UnwritableError
@@ -29,7 +28,7 @@ STOPPED = "The server stopped during the run."
 
 MOVED = "The folder of this run was moved or renamed while it ran. Run the job again."
 
-MOST_RESTARTS = 3
+MAX_RESTARTS = 3
 """Extra attempts for a run that a stopping server interrupts; the run may be the cause."""
 
 WRITE_AGAIN_S = 5.0
@@ -64,7 +63,7 @@ class Execution:
     def __init__(
         self,
         store: Store,
-        calls: Calls,
+        launcher: RunLauncher,
         notifier: Notifier,
         *,
         at_once: int,
@@ -79,7 +78,7 @@ class Execution:
         other servers may take over.
         """
         self._store = store
-        self._calls = calls
+        self._launcher = launcher
         self._notifier = notifier
         self._limits = limits
         self._clock = clock
@@ -88,10 +87,10 @@ class Execution:
         self._at_once = at_once
         self._explained: list[str] = []
         self.refusal: Callable[[Job], str | None] = lambda job: None
-        self.line = Line(at_once)
+        self.line = RunQueue(at_once)
         self.changed = asyncio.Event()
         self._tasks: dict[str, asyncio.Task[None]] = {}
-        self._going: dict[str, asyncio.Task[dict[str, Any]]] = {}
+        self._active: dict[str, asyncio.Task[dict[str, Any]]] = {}
         self._cancelled: dict[str, str] = {}
         self._ends: dict[str, asyncio.Event] = {}
         self._closing = asyncio.Event()
@@ -99,12 +98,10 @@ class Execution:
     async def recover(self) -> None:
         """Requeue the stored runs that are queued, or that a stopped server interrupted."""
         wait_s = 0.0 if self._leading is None else self._leading.handover_s()
-        jobs = {
-            found.job.id: found.job for found in await asyncio.to_thread(self._store[JobTable].all)
-        }
+        jobs = {row.job.id: row.job for row in await asyncio.to_thread(self._store[JobTable].all)}
         for run, ready in await asyncio.to_thread(self._store[RunTable].unfinished):
             job = jobs[run.job]
-            again = await self._begin_anew(job, run, wait_s) if run.state == "running" else ready
+            again = await self._requeue(job, run, wait_s) if run.state == "running" else ready
             if again is not None:
                 self._wait(job, run, again)
         self.go_on()
@@ -112,8 +109,8 @@ class Execution:
     async def close(self) -> None:
         """Cancel active runs; the next server recovers them as it would after a crash."""
         self._closing.set()
-        for going in self._going.values():
-            going.cancel()
+        for task in self._active.values():
+            task.cancel()
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
 
     # -- the line ------------------------------------------------------------------------------
@@ -127,7 +124,7 @@ class Execution:
 
     def _wait(self, job: Job, run: JobRun, ready: float) -> None:
         self._ends.setdefault(run.id, asyncio.Event())
-        waiting = Waiting(
+        waiting = QueuedRun(
             run.id, job.id, job.at_once, awaited=bool(run.within), name=job.name,
             is_backfill=bool(run.backfill),
         )  # fmt: skip
@@ -143,7 +140,7 @@ class Execution:
 
     def explain_waits(self, reason: Callable[[str], str]) -> None:
         """Show ``reason(job name)`` as the progress of each queued run."""
-        progress = self._calls.progress
+        progress = self._launcher.progress
         for run in self._explained:
             if run in progress and not progress[run].of:
                 del progress[run]
@@ -153,7 +150,7 @@ class Execution:
 
     def expect(self, jobs: Iterable[Job]) -> None:
         """Prestart processes for runs of these jobs, which will begin within seconds."""
-        self._calls.expect(jobs)
+        self._launcher.expect(jobs)
 
     def go_on(self) -> None:
         """Start as many queued runs as the limits allow."""
@@ -177,8 +174,8 @@ class Execution:
                 await self._ended(run, "cancelled", error=reason)
         elif run_id in self._tasks:
             self._cancelled[run_id] = reason
-            if run_id in self._going:
-                self._going[run_id].cancel()
+            if run_id in self._active:
+                self._active[run_id].cancel()
             await asyncio.wait({self._tasks[run_id]})
             await self.cancel(run_id, reason)  # it may just have failed, and wait for a retry
 
@@ -193,14 +190,14 @@ class Execution:
 
     # -- one run -------------------------------------------------------------------------------
 
-    async def _take(self, waiting: Waiting) -> None:
+    async def _take(self, waiting: QueuedRun) -> None:
         again: float | None = None
         job = run = None
         try:
-            found = await asyncio.to_thread(self._store[JobTable].get, waiting.job)
+            row = await asyncio.to_thread(self._store[JobTable].get, waiting.job)
             run = await asyncio.to_thread(self._store[RunTable].get, waiting.run)
-            if found is not None and run is not None:  # else it was removed meanwhile
-                job = found.job
+            if row is not None and run is not None:  # else it was removed meanwhile
+                job = row.job
                 again = await self._try(job, run)
         except ClosingError:
             pass
@@ -224,56 +221,56 @@ class Execution:
             return None
         # a retry of a flow resumes where the previous attempt failed
         resumes = run.id if run.folder else run.resumes
-        folder = run.folder or self._calls.new_folder(job)
+        folder = run.folder or self._launcher.new_folder(job)
         try:
-            run = await asyncio.to_thread(self._calls.with_due_time, job, run)
+            run = await asyncio.to_thread(self._launcher.with_due_time, job, run)
         except VgdError as problem:
             return await self._failed(job, run, str(problem))
         run = run.model_copy(
             update={"state": "running", "started": now, "error": "", "folder": folder}
         )
         await self.write(partial(self._store[RunTable].save, run))
-        going = asyncio.get_running_loop().create_task(self._calls.call(job, run, resumes))
-        self._going[run.id] = going
+        task = asyncio.get_running_loop().create_task(self._launcher.call(job, run, resumes))
+        self._active[run.id] = task
         if self._closing.is_set() or run.id in self._cancelled:
-            going.cancel()
-        is_deposed = await self._follow(going)
-        del self._going[run.id]
+            task.cancel()
+        is_deposed = await self._follow(task)
+        del self._active[run.id]
         stored = await asyncio.to_thread(self._store[RunTable].get, run.id)
         if stored is not None and stored.folder != run.folder:
             run = stored
-            if not going.cancelled() and going.exception() is not None:
+            if not task.cancelled() and task.exception() is not None:
                 return await self._failed(job, run, MOVED)
-        if going.cancelled():
+        if task.cancelled():
             if self._closing.is_set() and run.id not in self._cancelled:
                 return None  # the next server recovers it
             if is_deposed and run.id not in self._cancelled:
-                return await self._begin_anew(job, run)  # written only if it leads again
+                return await self._requeue(job, run)  # written only if it leads again
             reason = self._cancelled.get(run.id, "The run was canceled.")
-            left = await asyncio.to_thread(self._calls.left, job, run)
+            left = await asyncio.to_thread(self._launcher.left, job, run)
             await self._ended(run, "cancelled", error=reason, **left)
-        elif (error := going.exception()) is not None:
+        elif (error := task.exception()) is not None:
             return await self._failed(job, run, reason_of(job, error))
         else:
-            await self._ended(run, "succeeded", **going.result())
+            await self._ended(run, "succeeded", **task.result())
         return None
 
-    async def _follow(self, going: asyncio.Task[dict[str, Any]]) -> bool:
+    async def _follow(self, task: asyncio.Task[dict[str, Any]]) -> bool:
         """Wait for a run; return whether it was stopped because leadership was lost."""
         deposed = asyncio.ensure_future(
             asyncio.Future[None]() if self._leading is None else self._leading.deposed()
         )
         try:
-            await asyncio.wait({going, deposed}, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait({task, deposed}, return_when=asyncio.FIRST_COMPLETED)
         finally:
             deposed.cancel()
-        is_deposed = going.cancel()
-        await asyncio.wait({going})
+        is_deposed = task.cancel()
+        await asyncio.wait({task})
         return is_deposed
 
     async def _failed(self, job: Job, run: JobRun, error: str) -> float | None:
         """Store a failed attempt; return the time of the retry, if any."""
-        run = run.model_copy(update=await asyncio.to_thread(self._calls.left, job, run))
+        run = run.model_copy(update=await asyncio.to_thread(self._launcher.left, job, run))
         wait_s = next_try_s(job, run)
         if wait_s is None:
             await self._ended(run, "failed", error=error)
@@ -283,9 +280,9 @@ class Execution:
         await self.write(partial(self._store[RunTable].save, run, ready=ready))
         return ready
 
-    async def _begin_anew(self, job: Job, run: JobRun, wait_s: float = 0.0) -> float | None:
+    async def _requeue(self, job: Job, run: JobRun, wait_s: float = 0.0) -> float | None:
         """Requeue a run that a stopped server interrupted; return its start time, if any."""
-        if run.attempt > job.retries.times + MOST_RESTARTS:
+        if run.attempt > job.retries.times + MAX_RESTARTS:
             return await self._failed(job, run, STOPPED)
         ready = self._clock() + wait_s
         facts = {"state": "queued", "attempt": run.attempt + 1, "error": STOPPED}
@@ -296,22 +293,24 @@ class Execution:
 
     async def _ended(self, run: JobRun, state: RunState, **facts: Any) -> None:
         run = run.model_copy(update={"state": state, "finished": self._clock(), **facts})
-        found = await asyncio.to_thread(self._store[JobTable].get, run.job)
-        if found is not None:
-            job = found.job
+        row = await asyncio.to_thread(self._store[JobTable].get, run.job)
+        if row is not None:
+            job = row.job
             after = await asyncio.to_thread(self._store[JobTable].after, job.id)
             starting = [each for each in after if follows(each, run.state)]
             following = self.new_runs(starting, f"after {job.name}", run.results, after=run)
             before = await asyncio.to_thread(self._store[RunTable].last_end, job.id)
-            told = notices(job, run, before)
-            end = partial(self._store[RunTable].end, run, job.keep, [r for _, r in following], told)
+            pending = notices(job, run, before)
+            end = partial(
+                self._store[RunTable].end, run, job.keep, [r for _, r in following], pending
+            )
             dropped = await self.write(end)
             for other, each in following:
                 self.add(other, [each])
-            if told:
+            if pending:
                 await self._notifier.look()
-            await asyncio.to_thread(self._calls.remove, dropped)
-            await asyncio.to_thread(trim_histories, self._calls.root, job, self._store[RunTable])
+            await asyncio.to_thread(self._launcher.remove, dropped)
+            await asyncio.to_thread(trim_histories, self._launcher.root, job, self._store[RunTable])
         ended = self._ends.pop(run.id, None)
         if ended is not None:
             ended.set()
@@ -347,14 +346,14 @@ class Execution:
         Raises:
             ClosingError: The server stops meanwhile.
         """
-        told = False
+        is_logged = False
         while True:
             try:
                 return await asyncio.to_thread(write)
             except UnwritableError as error:
-                if not told:
+                if not is_logged:
                     logger.error("%s The run's result will be saved as soon as possible.", error)
-                told = True
+                is_logged = True
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(WRITE_AGAIN_S):
                     await self._closing.wait()

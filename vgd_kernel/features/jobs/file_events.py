@@ -78,7 +78,7 @@ class FileEvents:
     def __init__(self, on_event: Callable[[], None]) -> None:
         self._on_event = on_event
         self._listeners: dict[bool, _Listener] = {}
-        self._news: set[str] = set()
+        self._changed: set[str] = set()
 
     def follow(self, places: Mapping[str, Place]) -> None:
         """Watch exactly these places; unchanged watches keep running."""
@@ -89,23 +89,23 @@ class FileEvents:
                 listener.stop.set()
                 del self._listeners[deep]
             if chosen and deep not in self._listeners:
-                self._listeners[deep] = _Listener(chosen, self._hear)
+                self._listeners[deep] = _Listener(chosen, self._record)
 
-    def has_news(self, id: str) -> bool:
+    def has_changes(self, id: str) -> bool:
         """Return whether a change was reported since the last scan."""
-        return id in self._news
+        return id in self._changed
 
     def is_quiet(self, id: str) -> bool:
         """Return whether a watch is active and has reported nothing since the last scan."""
-        heard = any(each.listens and id in each.places for each in self._listeners.values())
-        return heard and id not in self._news
+        is_watched = any(each.listens and id in each.places for each in self._listeners.values())
+        return is_watched and id not in self._changed
 
-    def look_begins(self, id: str) -> None:
+    def start_scan(self, id: str) -> None:
         """Clear the reported changes, because a scan is starting."""
-        self._news.discard(id)
+        self._changed.discard(id)
 
-    def _hear(self, ids: Iterable[str]) -> None:
-        self._news.update(ids)
+    def _record(self, ids: Iterable[str]) -> None:
+        self._changed.update(ids)
         self._on_event()
 
     async def close(self) -> None:

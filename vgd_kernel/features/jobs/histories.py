@@ -27,7 +27,7 @@ from vgd_kernel.services.run_record import HISTORY
 MAX_JOB_BYTES = 1_000_000_000
 """The size of all histories of a job. The oldest are deleted first; the newest always stays."""
 
-_LOOKED_AT = 1000
+_EXTRA_RUNS = 1000
 """How many runs beyond the limit are checked for a history."""
 
 
@@ -45,12 +45,12 @@ def histories_of(root: Path, folder: str) -> dict[str, Path]:
 
     The id is a number. For a flow in a notebook node, it is ``NOTEBOOK-NUMBER``.
     """
-    found: dict[str, Path] = {}
+    histories: dict[str, Path] = {}
     for place in _roots(root, folder):
         prefix = "" if place.parent == root / folder else f"{place.parent.name}-"
         entries = [p for p in place.iterdir() if p.name.isdecimal() and not p.is_symlink()]
-        found |= {prefix + p.name: p for p in sorted(entries, key=lambda p: int(p.name))}
-    return found
+        histories |= {prefix + p.name: p for p in sorted(entries, key=lambda p: int(p.name))}
+    return histories
 
 
 def remove_histories(root: Path, folders: Iterable[str]) -> None:
@@ -67,7 +67,7 @@ def trim_histories(root: Path, job: Job, runs: RunTable) -> None:
     if keep is None:
         return
     counts, size, expired = Counter[bool](), 0, []
-    for folder, state in runs.folders(job.id, most=2 * keep + _LOOKED_AT):
+    for folder, state in runs.folders(job.id, most=2 * keep + _EXTRA_RUNS):
         if places := _roots(root, folder):
             counts[state == "failed"] += 1
             is_expired = counts[state == "failed"] > keep or size > MAX_JOB_BYTES

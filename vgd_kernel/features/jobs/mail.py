@@ -25,7 +25,7 @@ from vgd_kernel.model.tls import as_usual
 TIMEOUT_S = 20.0
 """Timeout for the mail server."""
 
-MOST_BYTES = 15_000_000
+MAX_BYTES = 15_000_000
 """Limit for all attachments. Encoding adds a third, and many servers stop at 25 MB."""
 
 MAX_CHARACTERS = 1_000_000
@@ -80,9 +80,9 @@ class Mail:
 
     def check_size(self) -> None:
         """Raise `FlowError` if the email is too large."""
-        if sum(len(each.content) for each in self.attachments) > MOST_BYTES:
+        if sum(len(each.content) for each in self.attachments) > MAX_BYTES:
             raise FlowError(
-                f"The attachments exceed the limit of {MOST_BYTES / 1e6:g} MB. Attach less data, "
+                f"The attachments exceed the limit of {MAX_BYTES / 1e6:g} MB. Attach less data, "
                 "or send a link."
             )
         if len(self.text) > MAX_CHARACTERS:

@@ -19,15 +19,15 @@ RunState = Literal["queued", "running", "succeeded", "failed", "cancelled", "ski
 
 Occasion = Literal["failure", "recovery", "success"]
 
-Enclosure = Literal["html", "pdf", "tables"]
+AttachmentKind = Literal["html", "pdf", "tables"]
 
 ENDED = frozenset({"succeeded", "failed", "cancelled", "skipped"})
 """States in which a run does not change any more."""
 
-MOST_RETRIES = 1000
+MAX_RETRIES = 1000
 """A higher number is probably a typo."""
 
-MOST_BACKFILL_RUNS = 1000
+MAX_BACKFILL_RUNS = 1000
 """Due times in one backfill: almost three years of a daily job, six weeks of an hourly one."""
 
 BACKFILL_ACTIONS = {
@@ -169,7 +169,7 @@ class Retries(_Part):
         most_s: Maximum wait in seconds.
     """
 
-    times: int = Field(default=0, ge=0, le=MOST_RETRIES)
+    times: int = Field(default=0, ge=0, le=MAX_RETRIES)
     delay_s: Seconds = Field(default=30.0, ge=0, allow_inf_nan=False)
     factor: float = Field(default=2.0, ge=1, allow_inf_nan=False)
     most_s: Seconds = Field(default=3600.0, ge=0, allow_inf_nan=False)
@@ -190,7 +190,7 @@ class Notify(_Part):
 
     on: tuple[Occasion, ...] = Field(default=("failure", "recovery"), min_length=1)
     to: str = Field(pattern=r"^(log$|(notify:)?[a-z0-9]+://.|mailto:.+@.|flow:[^/]+/.)")
-    attach: tuple[Enclosure, ...] = ()
+    attach: tuple[AttachmentKind, ...] = ()
 
     @model_serializer(mode="wrap")
     def _without_empty(self, dump: Callable[[Notify], dict[str, Any]]) -> dict[str, Any]:
@@ -355,7 +355,7 @@ class Notice(_Part):
     name: str
     run: JobRun
     owner: str = ""
-    attach: tuple[Enclosure, ...] = ()
+    attach: tuple[AttachmentKind, ...] = ()
 
 
 def trigger_text(trigger: Mapping[str, Any]) -> str:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.jobs.files import look
+from vgd_kernel.features.jobs.file_trigger import look
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun
-from vgd_kernel.features.jobs.store.job_files import JobFileTable
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.features.jobs.store.triggers import JobFileTable
 from vgd_kernel.services.moves.move import Move
 from vgd_kernel.services.store import Store
 

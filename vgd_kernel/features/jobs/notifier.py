@@ -9,20 +9,22 @@ import asyncio
 import contextlib
 import logging
 import sqlite3
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from datetime import datetime
 from functools import partial
 from pathlib import Path
+from textwrap import shorten
 from typing import Any
 
-from vgd_kernel.features.jobs.courier import WAITS_S, Courier, Letter, SendToFlow
-from vgd_kernel.features.jobs.enclosing import enclose
+from vgd_kernel.features.jobs.delivery import WAITS_S, Notification, NotificationSender, SendToFlow
 from vgd_kernel.features.jobs.mail import Attachment
-from vgd_kernel.features.jobs.model import Notice
-from vgd_kernel.features.jobs.run_report import RunReport
+from vgd_kernel.features.jobs.model import Job, JobRun, Notice, Occasion, utc_text
+from vgd_kernel.features.jobs.report_attachments import attach_report
+from vgd_kernel.features.jobs.run_page import result_text
+from vgd_kernel.features.jobs.run_report import RunReport, report_url
 from vgd_kernel.features.jobs.running.folder import LOG
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.notices import NoticeTable
-from vgd_kernel.features.jobs.telling import link, subject, text
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait
 
@@ -44,24 +46,24 @@ class Notifier:
         self._table = table
         self._settings = settings
         self._root = root
-        self.courier = Courier(settings, send, waits_s=waits_s)
-        self._telling: dict[int, asyncio.Task[None]] = {}
+        self.sender = NotificationSender(settings, send, waits_s=waits_s)
+        self._tasks: dict[int, asyncio.Task[None]] = {}
 
     async def look(self) -> None:
         """Start sending the notifications that are new in the store."""
         for number, notice in (await asyncio.to_thread(self._table.all)).items():
-            if number not in self._telling:
-                task = asyncio.get_running_loop().create_task(self._tell(number, notice))
-                self._telling[number] = task
+            if number not in self._tasks:
+                task = asyncio.get_running_loop().create_task(self._send(number, notice))
+                self._tasks[number] = task
 
     async def close(self) -> None:
         """Stop; the next server sends the remaining notifications."""
-        await cancel_and_wait(*self._telling.values(), ignore_errors=True)
+        await cancel_and_wait(*self._tasks.values(), ignore_errors=True)
 
-    async def _tell(self, number: int, notice: Notice) -> None:
+    async def _send(self, number: int, notice: Notice) -> None:
         try:
-            attachments, remarks = await self._enclose(notice)
-            letter = Letter(
+            attachments, remarks = await self._attachments(notice)
+            notification = Notification(
                 to=notice.to,
                 subject=subject(notice, self._settings),
                 text="\n\n".join([text(notice, self._settings), *remarks]),
@@ -71,11 +73,11 @@ class Notifier:
                 attachments=attachments,
             )
             record = partial(self._record, notice)
-            if await self.courier.deliver(letter, record):
+            if await self.sender.deliver(notification, record):
                 await record("")
             await asyncio.to_thread(self._table.remove, number)
         finally:
-            del self._telling[number]
+            del self._tasks[number]
 
     async def _record(self, notice: Notice, problem: str) -> None:
         await asyncio.to_thread(self._write_problem, notice, problem)
@@ -94,12 +96,12 @@ class Notifier:
         except (VgdError, sqlite3.Error) as error:  # the delivery continues
             logger.warning("Cannot update run %s: %s", notice.run.id, error)
 
-    async def _enclose(self, notice: Notice) -> tuple[list[Attachment], list[str]]:
+    async def _attachments(self, notice: Notice) -> tuple[list[Attachment], list[str]]:
         if not notice.attach or notice.on == "failure":
             return [], []
         report = RunReport(self._root, notice.name, notice.run)
         try:
-            return await asyncio.to_thread(enclose, report, notice.name, notice.attach)
+            return await asyncio.to_thread(attach_report, report, notice.name, notice.attach)
         except Exception:  # boundary: a notebook may hold anything; send the email anyway
             logger.exception("Could not generate the report of job %s", notice.name)
             return [], ["The report is not attached. See the server log for the reason."]
@@ -119,3 +121,88 @@ def as_json(notice: Notice, settings: ScheduleSettings | None = None) -> dict[st
         "link": link(notice, settings),
         "run": notice.run.model_dump(mode="json"),
     }
+
+
+QUIET_S = 3600.0
+"""Consecutive failures notify once, unless they are further apart than this: a job that runs every
+minute sends one email in a night, and a daily job one each day."""
+
+MAX_RESULTS = 20
+"""Maximum results in the text of a notification."""
+
+_VERBS = {"failure": "failed", "recovery": "recovered", "success": "succeeded"}
+
+
+def occasion(run: JobRun, before: JobRun | None) -> Occasion | None:
+    """Return ``failure`` or ``recovery`` if a finished run should be reported as one.
+
+    ``before`` is the job's previous run that succeeded or failed.
+    """
+    failed_before = before is not None and before.state == "failed"
+    if run.state == "succeeded":
+        return "recovery" if failed_before else None
+    if run.state != "failed":
+        return None
+    if (
+        failed_before
+        and before is not None
+        and (run.finished or 0) - (before.finished or 0) < QUIET_S
+    ):
+        return None
+    return "failure"
+
+
+def notices(job: Job, run: JobRun, before: JobRun | None) -> Iterable[Notice]:
+    """Return the notifications for a finished run; see `occasion` for the arguments."""
+    succeeded: Occasion | None = "success" if run.state == "succeeded" else None
+    occasions = [occasion(run, before), succeeded]
+    return [
+        Notice(to=each.to, on=on, name=job.name, run=run, owner=job.owner, attach=each.attach)
+        for each in job.notify
+        for on in [one for one in occasions if one is not None and one in each.on][:1]
+    ]
+
+
+def subject(notice: Notice, settings: ScheduleSettings | None = None) -> str:
+    """Return the subject line. On a hub, where job names repeat, it names the owner."""
+    whose = f" of {notice.owner}" if notice.owner and settings and settings.space_name else ""
+    return f"The job {notice.name}{whose} {_VERBS[notice.on]}"
+
+
+def link(notice: Notice, settings: ScheduleSettings) -> str:
+    """Return the URL of the run's report; empty if the server's public URL is unknown."""
+    return report_url(settings, notice.run.job, notice.run.id) if settings.public_url else ""
+
+
+def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
+    """Return the text of a notification.
+
+    An email leaves out the error, which may quote code: its recipients are a report's readers.
+    """
+    settings = settings or ScheduleSettings()
+    run = notice.run
+    due = utc_text(
+        datetime.fromisoformat(run.due_time).timestamp() if run.due_time else run.scheduled
+    )
+    lines = [
+        f"{subject(notice, settings)}.",
+        "",
+        f"Due: {due}",
+        f"Run: {run.id}, attempt {run.attempt}",
+    ]
+    facts = {
+        "Owner": notice.owner,
+        "Space": settings.space_name,
+        "Hub" if settings.space_name else "Server": settings.public_url,
+        "Executed copy": run.output,
+        "Report": link(notice, settings),
+    }
+    lines += [f"{name}: {value}" for name, value in facts.items() if value]
+    if notice.on != "failure" and run.results:
+        results = list(run.results.items())[:MAX_RESULTS]
+        lines += ["", *(f"{name}: {shorten(result_text(value), 200)}" for name, value in results)]
+    if run.error and not notice.to.startswith("mailto:"):
+        lines += ["", run.error]
+    elif notice.on == "failure" and run.error:
+        lines += ["", f"The job's owner can see the cause with: vgd job logs {run.job} {run.id}"]
+    return "\n".join(lines)

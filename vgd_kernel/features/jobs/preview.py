@@ -2,28 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import asyncio
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
+from itertools import pairwise
 from typing import Any
 
 from cronsim.explain import Expression
 
-from vgd_kernel.features.jobs.checks import Checks, read_job
 from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.model import CronTrigger, Job, JobPlan, JobRun, Trigger, trigger_text
-from vgd_kernel.features.jobs.store.jobs import DueJob
+from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable
+from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import CronError, count_due, next_due
+from vgd_kernel.features.jobs.validation import JobValidator, read_job
 from vgd_kernel.model.cron import read_cron
+from vgd_kernel.services.store import Store
 
 NEXT_TIMES = 4
 """Number of due times in a preview."""
 
-MOST_A_DAY = 24
+MAX_PER_DAY = 24
 """Maximum upcoming runs per job and day in the calendar; more would be unreadable."""
 
-MOST_COMING = 5000
+MAX_UPCOMING = 5000
 """Maximum upcoming runs in the calendar."""
 
 DAY_S = 86_400.0
@@ -46,16 +50,16 @@ class Preview:
     warnings: tuple[str, ...] = ()
 
 
-def preview(fields: Mapping[str, Any], checks: Checks, now: float) -> Preview:
+def preview(fields: Mapping[str, Any], checks: JobValidator, now: float) -> Preview:
     """Validate the possibly invalid `JobPlan` fields of an unsaved job; reads its target."""
-    given = {"id": "new", "created": now}
+    generated = {"id": "new", "created": now}
     problems: dict[str, str] = {}
     # validation stops at the first error, so omit parts to find the others
     warnings = list[str]()
     for left_out in ("", "trigger", "parameters"):
-        said = {name: value for name, value in fields.items() if name != left_out}
+        subset = {name: value for name, value in fields.items() if name != left_out}
         try:
-            checked = checks.check(read_job({**said, **given}), now)
+            checked = checks.check(read_job({**subset, **generated}), now)
             warnings = warnings or [
                 *checks.undeclared(checked, checked.parameters),
                 *checks.misplaced_pattern(checked),
@@ -64,7 +68,9 @@ def preview(fields: Mapping[str, Any], checks: Checks, now: float) -> Preview:
             problems |= dict(error.problems)
     when, times = "", list[float]()
     try:  # the trigger alone, regardless of other errors
-        job = read_job({**given, "target": "-", "trigger": fields.get("trigger", {"kind": "none"})})
+        job = read_job(
+            {**generated, "target": "-", "trigger": fields.get("trigger", {"kind": "none"})}
+        )
         while len(times) < NEXT_TIMES:
             due = next_due(job, times[-1] if times else now)
             if due is None:
@@ -104,32 +110,32 @@ def _cron_in_words(text: str) -> str:
     nearest = fields[3][:-1] if fields[3][:-1].isdecimal() and fields[3][-1] == "W" else ""
     fields[3] = nearest or fields[3]
     try:
-        said = str(Expression(fields).explain())
+        words = str(Expression(fields).explain())
     except ValueError:
         return text
     if nearest:
-        said = said.replace("on the ", "on the weekday nearest to the ", 1)
-    return said[:1].lower() + said[1:] + (f" in {year}" if year != "*" else "")
+        words = words.replace("on the ", "on the weekday nearest to the ", 1)
+    return words[:1].lower() + words[1:] + (f" in {year}" if year != "*" else "")
 
 
 def coming(jobs: Iterable[Job], begin: float, end: float) -> list[tuple[str, float]]:
     """Return the job id and due time of each scheduled run of unpaused jobs in ``[begin, end)``."""
-    found: list[tuple[str, float]] = []
+    runs: list[tuple[str, float]] = []
     for job in jobs:
         day, count, due = begin, 0, begin - 0.001
-        while len(found) < MOST_COMING:
+        while len(runs) < MAX_UPCOMING:
             later = next_due(job, due)
             if later is None or later >= end:
                 break
             due = later
             if due >= day + DAY_S:
                 day, count = day + (due - day) // DAY_S * DAY_S, 0
-            if count == MOST_A_DAY:
+            if count == MAX_PER_DAY:
                 due = day + DAY_S - 1
                 continue
             count += 1
-            found.append((job.id, due))
-    return found
+            runs.append((job.id, due))
+    return runs
 
 
 def count_coming(jobs: Iterable[Job], begin: float, end: float) -> int:
@@ -142,14 +148,58 @@ def count_coming(jobs: Iterable[Job], begin: float, end: float) -> int:
 
 
 def describe(
-    found: DueJob, last: JobRun | None, problem: str = "", unapproved: Iterable[str] = ()
+    row: DueJob, last: JobRun | None, problem: str = "", unapproved: Iterable[str] = ()
 ) -> dict[str, Any]:
     """Return a job as JSON, with its next due time, its last run, and why it cannot run."""
     return {
-        **found.job.model_dump(mode="json"),
-        "when": in_words(found.job.trigger),
+        **row.job.model_dump(mode="json"),
+        "when": in_words(row.job.trigger),
         "problem": problem,
         **({"unapproved": list(unapproved)} if unapproved else {}),
-        "next_run": found.due,
+        "next_run": row.due,
         "last_run": None if last is None else last.model_dump(mode="json"),
     }
+
+
+MAX_RUNS = 5000
+"""Limit on past runs in one response; `Calendar.days` counts all of them."""
+
+
+class Calendar:
+    """Looks up past and upcoming runs by time; ``now`` adds its progress to a run."""
+
+    def __init__(
+        self, store: Store, now: Callable[[JobRun], JobRun], clock: Callable[[], float]
+    ) -> None:
+        self._store = store
+        self._now = now
+        self._clock = clock
+
+    async def runs(self, begin: float, end: float) -> list[JobRun]:
+        """Return the runs that were due in a time range, newest first, at most `MAX_RUNS`."""
+        runs = await asyncio.to_thread(self._store[RunTable].between, begin, end, most=MAX_RUNS)
+        return [self._now(run) for run in runs]
+
+    async def coming(self, begin: float, end: float) -> list[tuple[str, float]]:
+        """Return the scheduled runs in a time range as pairs of job id and due time."""
+        jobs = await asyncio.to_thread(self._jobs)
+        return await asyncio.to_thread(coming, jobs, max(begin, self._clock()), end)
+
+    async def days(self, bounds: Sequence[float]) -> list[dict[str, int]]:
+        """Count the runs between consecutive ``bounds`` (ascending epoch seconds).
+
+        Each range has a count per state, and the number of scheduled runs as ``coming``.
+        """
+        return await asyncio.to_thread(self._count, bounds, self._clock())
+
+    def _count(self, bounds: Sequence[float], now: float) -> list[dict[str, int]]:
+        jobs, days = self._jobs(), []
+        for begin, end in pairwise(bounds):
+            day = self._store[RunTable].count(begin, end)
+            if end > now and (count := count_coming(jobs, max(begin, now), end)):
+                day["coming"] = count
+            days.append(day)
+        return days
+
+    def _jobs(self) -> list[Job]:
+        return [each.job for each in self._store[JobTable].all() if each.due is not None]

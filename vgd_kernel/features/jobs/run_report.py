@@ -24,7 +24,7 @@ READABLE = (*TABLES, ".html", ".pdf", ".png", ".jpg", ".jpeg", ".svg", ".docx", 
 _CACHED = ".page-3"
 """Name of the cached page. Those of earlier versions hold outputs that are now left out."""
 
-_making = threading.RLock()
+_render_lock = threading.RLock()
 """One page or PDF is made at a time: ten readers of a new report would start ten browsers."""
 
 
@@ -71,7 +71,7 @@ class RunReport:
         if not self._run.output:
             return results_page(self._name, self._run.results).encode()
         copy = self._root / self._run.output
-        return self._once(f"{_CACHED}.html", lambda: notebook_page(self._name, self._read(copy)))
+        return self._cached(f"{_CACHED}.html", lambda: notebook_page(self._name, self._read(copy)))
 
     def pdf(self) -> bytes:
         """Return the page as PDF.
@@ -84,7 +84,9 @@ class RunReport:
         written = next(iter(self.pages()), "").removesuffix(PAGE_SUFFIX)
         if printed := self.files().get(written + PDF_SUFFIX):
             return self._read(printed)
-        return self._once(f"{_CACHED}.pdf", lambda: to_pdf(self.page().decode("utf-8", "replace")))
+        return self._cached(
+            f"{_CACHED}.pdf", lambda: to_pdf(self.page().decode("utf-8", "replace"))
+        )
 
     def _read(self, file: Path) -> bytes:
         try:
@@ -95,20 +97,20 @@ class RunReport:
                 "again."
             ) from None
 
-    def _once(self, name: str, make: Callable[[], bytes]) -> bytes:
+    def _cached(self, name: str, make: Callable[[], bytes]) -> bytes:
         """Return ``make()``, cached in the run's folder."""
         if not self._run.folder:
             return make()
         file = self._folder / name
         with contextlib.suppress(OSError):
             return file.read_bytes()
-        with _making:
+        with _render_lock:
             if file.is_file():
                 return self._read(file)
-            made = make()
+            content = make()
             with contextlib.suppress(OSError):  # then it is made again
-                write_private(file, made)
-            return made
+                write_private(file, content)
+            return content
 
 
 def report_url(settings: ScheduleSettings, job: str, run: str = "") -> str:

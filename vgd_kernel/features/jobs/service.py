@@ -14,20 +14,18 @@ from typing import Any
 
 from vgd_kernel.features.jobs.approvals import Approvals
 from vgd_kernel.features.jobs.backfill import Backfills
-from vgd_kernel.features.jobs.calendar import Calendar
-from vgd_kernel.features.jobs.calling import Calls
-from vgd_kernel.features.jobs.checks import Checks, in_its_zone, read_job
-from vgd_kernel.features.jobs.courier import SendToFlow
 from vgd_kernel.features.jobs.decisions import Limits
+from vgd_kernel.features.jobs.delivery import SendToFlow
 from vgd_kernel.features.jobs.due_times import DueTimes
 from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import Execution, Leadership
-from vgd_kernel.features.jobs.files import Files
+from vgd_kernel.features.jobs.file_trigger import FileTriggers
 from vgd_kernel.features.jobs.histories import prepare_retry, remove_histories
+from vgd_kernel.features.jobs.launcher import RunLauncher
 from vgd_kernel.features.jobs.model import Job, JobRun, JobTrigger, TimeTrigger
 from vgd_kernel.features.jobs.moved_jobs import move_jobs
 from vgd_kernel.features.jobs.notifier import Notifier
-from vgd_kernel.features.jobs.preview import Preview, describe, preview
+from vgd_kernel.features.jobs.preview import Calendar, Preview, describe, preview
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.due_time import date_format
 from vgd_kernel.features.jobs.running.targets import kind_of
@@ -37,16 +35,17 @@ from vgd_kernel.features.jobs.store.notices import NoticeTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import due_text, next_due, read_time
 from vgd_kernel.features.jobs.topics import Topics
+from vgd_kernel.features.jobs.validation import JobValidator, in_its_zone, read_job
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
 
-GIVEN = frozenset({"id", "owner", "created"})
+READ_ONLY = frozenset({"id", "owner", "created"})
 """Read-only fields, which the scheduler sets."""
 
 
-def anybody(_: str) -> str | None:
+def allow_all(_: str) -> str | None:
     """Let every owner run jobs."""
     return None
 
@@ -69,7 +68,7 @@ class Schedule:
         settings: ScheduleSettings | None = None,
         *,
         clock: Callable[[], float] = time.time,
-        may_run: Callable[[str], str | None] = anybody,
+        may_run: Callable[[str], str | None] = allow_all,
         send: SendToFlow,
         leading: Leadership | None = None,
         has_editors: bool = False,
@@ -91,20 +90,20 @@ class Schedule:
         """
         settings = settings or ScheduleSettings()
         self._store = store
-        self._told: tuple[object, dict[str, str], str] | None = None
-        self._checks = Checks(root, secrets)
+        self._cached: tuple[object, dict[str, str], str] | None = None
+        self._validator = JobValidator(root, secrets)
         self._clock = clock
         self._limits = Limits(settings.late_limit_s, settings.caught_up_runs, settings.waiting_runs)
         self.approvals = Approvals(
-            store, self._checks.root, has_editors=has_editors, secrets=secrets
+            store, self._validator.root, has_editors=has_editors, secrets=secrets
         )
-        self.calls = self._calls = Calls(runner, self._checks, self.approvals)
+        self.calls = self._launcher = RunLauncher(runner, self._validator, self.approvals)
         self._notifier = Notifier(store[NoticeTable], settings, send, root)
         if secrets is not None:
-            self._notifier.courier.resolve = secrets.resolve
+            self._notifier.sender.resolve = secrets.resolve
         self.execution = self._execution = Execution(
             store,
-            self._calls,
+            self._launcher,
             self._notifier,
             at_once=settings.jobs_at_once,
             limits=self._limits,
@@ -112,10 +111,12 @@ class Schedule:
             may_run=may_run,
             leading=leading,
         )
-        self.backfills = Backfills(store, self._execution, self._checks, clock)
-        self.calendar = Calendar(store, self._now, clock)
+        self.backfills = Backfills(store, self._execution, self._validator, clock)
+        self.calendar = Calendar(store, self._with_progress, clock)
         self._due = DueTimes(store[JobTable], self._execution, self._limits, clock)
-        self._files = Files(self._checks.root, store, self._execution, settings.file_look_s)
+        self._files = FileTriggers(
+            self._validator.root, store, self._execution, settings.file_look_s
+        )
         self._topics = Topics(
             store,
             self._execution,
@@ -139,7 +140,7 @@ class Schedule:
         await self._files.close()
         await self._due.close()
         await self._execution.close()
-        await self._calls.close()
+        await self._launcher.close()
         await self._notifier.close()
 
     # -- jobs ----------------------------------------------------------------------------------
@@ -155,9 +156,9 @@ class Schedule:
             FieldError: A field cannot be used; nothing was added.
         """
         now = self._clock()
-        _refuse_given(fields)
+        _refuse_read_only(fields)
         job = read_job({**fields, "id": _new_id(), "owner": owner, "created": now})
-        job = await asyncio.to_thread(self._checks.check, job, now)
+        job = await asyncio.to_thread(self._validator.check, job, now)
         await self._check_order(job)
         due = None if job.paused else next_due(job, now)
         await asyncio.to_thread(self._store[JobTable].put, job, due=due)
@@ -169,10 +170,10 @@ class Schedule:
         """Change fields of a job; the same errors as `create`. A new target is approved."""
         now = self._clock()
         before = await self.get(id)
-        _refuse_given(fields)
+        _refuse_read_only(fields)
         job = read_job({**before.model_dump(), **in_its_zone(fields, before)})
         other_times = (job.trigger, job.paused) != (before.trigger, before.paused)
-        job = await asyncio.to_thread(self._checks.check, job, now, stored=before)
+        job = await asyncio.to_thread(self._validator.check, job, now, stored=before)
         await self._check_order(job)
         if other_times:
             due = None if job.paused else next_due(job, now)
@@ -199,7 +200,7 @@ class Schedule:
 
     async def follow_move(self, move: Move) -> None:
         """Update the paths that jobs and their runs hold after a file or folder has moved."""
-        await asyncio.to_thread(move_jobs, self._store, move, self._checks.root)
+        await asyncio.to_thread(move_jobs, self._store, move, self._validator.root)
         await asyncio.to_thread(self.approvals.follow_move, move)
         await self._jobs_changed()
 
@@ -218,15 +219,15 @@ class Schedule:
                     "of them a schedule."
                 )
                 raise FieldError(("trigger.job", text))
-            found = await asyncio.to_thread(self._store[JobTable].get, trigger.job)
-            if found is None:
+            row = await asyncio.to_thread(self._store[JobTable].get, trigger.job)
+            if row is None:
                 text = (
                     f"The upstream job {trigger.job!r} was not found. List the jobs to see their "
                     "IDs."
                 )
                 raise FieldError(("trigger.job", text))
-            names.append(found.job.name)
-            trigger = found.job.trigger
+            names.append(row.job.name)
+            trigger = row.job.trigger
 
     async def remove(self, id: str) -> None:
         """Cancel a job's runs and delete it; executed copies remain.
@@ -248,39 +249,41 @@ class Schedule:
         await self._execution.cancel_all(unfinished, "The job was removed.")
         runs = await asyncio.to_thread(self._store[RunTable].of, id)
         await asyncio.to_thread(self._store[JobTable].remove, id)
-        await asyncio.to_thread(remove_histories, self._checks.root, [run.folder for run in runs])
+        await asyncio.to_thread(
+            remove_histories, self._validator.root, [run.folder for run in runs]
+        )
         await self._jobs_changed()
 
     async def get(self, id: str) -> Job:
         """Return a job, or raise `UnknownJobError`."""
-        return (await self._found(id)).job
+        return (await self._row(id)).job
 
-    async def _found(self, id: str) -> DueJob:
-        found = await asyncio.to_thread(self._store[JobTable].get, id)
-        if found is None:
+    async def _row(self, id: str) -> DueJob:
+        row = await asyncio.to_thread(self._store[JobTable].get, id)
+        if row is None:
             raise UnknownJobError(f"Job {id!r} was not found. List the jobs to see their IDs.")
-        return found
+        return row
 
     async def describe(self, id: str) -> dict[str, Any]:
         """Return a job as JSON, with its next due time and its last run."""
-        found = await self._found(id)
-        problem = await asyncio.to_thread(self._checks.problem, found.job.target)
+        row = await self._row(id)
+        problem = await asyncio.to_thread(self._validator.problem, row.job.target)
         last = await asyncio.to_thread(self._store[RunTable].last_of, id)
         unapproved = await asyncio.to_thread(self.approvals.unapproved)
-        return describe(found, last, problem, unapproved.get(id, ()))
+        return describe(row, last, problem, unapproved.get(id, ()))
 
     async def describe_all(self) -> str:
         """Return all jobs as the text of a JSON array, oldest first.
 
         Every open panel polls it, so it is cached until the store or a job's problem changes.
         """
-        return await asyncio.to_thread(self._tell_all)
+        return await asyncio.to_thread(self._describe_all)
 
-    def _tell_all(self) -> str:
-        unapproved, check = self.approvals.unapproved(), self._checks.problem
+    def _describe_all(self) -> str:
+        unapproved, check = self.approvals.unapproved(), self._validator.problem
         written = self._store.written, unapproved
-        if self._told is not None:
-            version, problems, text = self._told
+        if self._cached is not None:
+            version, problems, text = self._cached
             if version == written and all(check(path) == was for path, was in problems.items()):
                 return text
         last = self._store[RunTable].last()
@@ -294,12 +297,12 @@ class Schedule:
                 for r in rows
             ]
         )
-        self._told = written, problems, text
+        self._cached = written, problems, text
         return text
 
     async def preview(self, fields: Mapping[str, Any]) -> Preview:
         """Validate an unsaved job without storing anything."""
-        checks = Checks(self._checks.root)  # these store no secrets
+        checks = JobValidator(self._validator.root)  # these store no secrets
         return await asyncio.to_thread(preview, fields, checks, self._clock())
 
     # -- runs ----------------------------------------------------------------------------------
@@ -343,18 +346,18 @@ class Schedule:
                 )
                 raise FieldError(("resume", text))
         await self._check_waiting(job, within)
-        given = await asyncio.to_thread(self._calls.values, job, parameters or {})
+        values = await asyncio.to_thread(self._launcher.values, job, parameters or {})
         run = JobRun(
             id=_new_id(),
             job=id,
             scheduled=self._clock(),
-            due_time=self._due_time(job, due_time, given, origin),
+            due_time=self._due_time(job, due_time, values, origin),
             due_parameter=origin.due_parameter if origin else "",
             cause=cause,
             resumes=resumes,
             within=within,
             traceparent=traceparent,
-            parameters={**job.parameters, **given},
+            parameters={**job.parameters, **values},
         )
         await asyncio.to_thread(self._store[RunTable].add, run)
         self._execution.add(job, [run])
@@ -372,9 +375,9 @@ class Schedule:
         same = {"job", "due_time", "due_parameter", "parameters"}
         run = JobRun(
             id=_new_id(), scheduled=self._clock(), cause=cause, retry_of=failed.id,
-            folder=self._calls.new_folder(job), **failed.model_dump(include=same),
+            folder=self._launcher.new_folder(job), **failed.model_dump(include=same),
         )  # fmt: skip
-        await asyncio.to_thread(prepare_retry, self._checks.root, failed, history, run.folder)
+        await asyncio.to_thread(prepare_retry, self._validator.root, failed, history, run.folder)
         await asyncio.to_thread(self._store[RunTable].add, run)
         self._execution.add(job, [run])
         return run
@@ -416,41 +419,44 @@ class Schedule:
     async def runs(self, id: str) -> list[JobRun]:
         """Return the runs of a job, newest first."""
         await self.get(id)
-        return [self._now(run) for run in await asyncio.to_thread(self._store[RunTable].of, id)]
+        return [
+            self._with_progress(run)
+            for run in await asyncio.to_thread(self._store[RunTable].of, id)
+        ]
 
     async def run(self, id: str, run_id: str) -> JobRun:
         """Return one run of a job, or raise `UnknownJobError`."""
-        found = await asyncio.to_thread(self._store[RunTable].get, run_id)
-        if found is None or found.job != id:
+        run = await asyncio.to_thread(self._store[RunTable].get, run_id)
+        if run is None or run.job != id:
             raise UnknownJobError(
                 f"Run {run_id!r} of job {id!r} was not found. List the runs to see their IDs."
             )
-        return self._now(found)
+        return self._with_progress(run)
 
-    def _now(self, run: JobRun) -> JobRun:
+    def _with_progress(self, run: JobRun) -> JobRun:
         """Return a run with its current progress."""
-        progress = self._calls.progress.get(run.id)
+        progress = self._launcher.progress.get(run.id)
         return run if progress is None else run.model_copy(update={"progress": progress})
 
     async def log(self, id: str, run_id: str, *, after: int = 0) -> dict[str, Any]:
         """Return a run's log from the byte offset ``after``: ``text``, and the ``next`` offset."""
         run = await self.run(id, run_id)
-        text, upto = await asyncio.to_thread(self._calls.log, run, after)
+        text, upto = await asyncio.to_thread(self._launcher.log, run, after)
         return {"text": text, "next": upto}
 
     async def undeclared(self, id: str, names: Iterable[str] | None = None) -> list[str]:
         """Warn of each parameter name (by default, the job's) that its notebook lacks."""
         job = await self.get(id)
         chosen = job.parameters if names is None else names
-        return await asyncio.to_thread(self._checks.undeclared, job, chosen)
+        return await asyncio.to_thread(self._validator.undeclared, job, chosen)
 
     async def remarks(self, id: str) -> dict[str, Any]:
         """Return the nonempty ``warnings`` and ``watches`` for a job's author."""
         job = await self.get(id)
-        misplaced = await asyncio.to_thread(self._checks.misplaced_pattern, job)
+        misplaced = await asyncio.to_thread(self._validator.misplaced_pattern, job)
         remarks = {
             "warnings": [*await self.undeclared(id), *misplaced],
-            "watches": self._checks.watched(job),
+            "watches": self._validator.watched(job),
         }
         return {name: value for name, value in remarks.items() if value}
 
@@ -460,7 +466,7 @@ class Schedule:
         Raises:
             FieldError: The target cannot be used.
         """
-        return await asyncio.to_thread(self._checks.form, target)
+        return await asyncio.to_thread(self._validator.form, target)
 
     async def wait(self, run_id: str, *, timeout_s: float) -> None:
         """Wait until a run has ended or the timeout expires."""
@@ -479,7 +485,7 @@ def _new_id() -> str:
     return secrets.token_hex(8)
 
 
-def _refuse_given(fields: Mapping[str, Any]) -> None:
-    wrong = sorted(GIVEN & fields.keys())
+def _refuse_read_only(fields: Mapping[str, Any]) -> None:
+    wrong = sorted(READ_ONLY & fields.keys())
     if wrong:
         raise FieldError(*((name, f"The field {name} is read-only. Remove it.") for name in wrong))

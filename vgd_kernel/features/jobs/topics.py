@@ -20,9 +20,9 @@ from pydantic import SecretStr
 
 from vgd_kernel.features.jobs.execution import ClosingError, Execution
 from vgd_kernel.features.jobs.model import JobRun, TopicTrigger
-from vgd_kernel.features.jobs.store.job_messages import JobMessageTable
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.features.jobs.store.triggers import JobMessageTable
 from vgd_kernel.model.mqtt import (
     MqttClient,
     MqttConnector,
@@ -58,26 +58,26 @@ class Topics:
         self._connector = connector.acknowledging(self._handle)
         self._broker, self._relay = broker, relay
         self._client: MqttClient | None = None
-        self._wanted: frozenset[str] = frozenset()
+        self._filters: frozenset[str] = frozenset()
         self._working: set[asyncio.Task[list[JobRun]]] = set()
-        self._came: asyncio.Task[list[JobRun]] | None = None
+        self._current: asyncio.Task[list[JobRun]] | None = None
 
     async def refresh(self) -> None:
         """Subscribe to what the jobs wait for now; connect when one does."""
         if self._broker is None and self._relay is None:
             return
         jobs = await asyncio.to_thread(self._store[JobTable].of_kind, "topic")
-        wanted = frozenset(
+        topics = frozenset(
             job.trigger.topic for job in jobs if isinstance(job.trigger, TopicTrigger)
         )
-        before, self._wanted = self._wanted, wanted
+        before, self._filters = self._filters, topics
         if self._client is None:
-            if wanted:
+            if topics:
                 self._client = self._connector.connect(self._options(), self)
             return
-        for topic in before - wanted:
+        for topic in before - topics:
             self._client.unsubscribe(topic)
-        for topic in wanted - before:
+        for topic in topics - before:
             self._client.subscribe(MqttSubscription(topic, qos=1))
 
     async def close(self) -> None:
@@ -125,12 +125,12 @@ class Topics:
     # -- what the client tells -----------------------------------------------------------------
 
     def _handle(self, take: Callable[[], None], acknowledge: Callable[[], None]) -> None:
-        self._came = None
+        self._current = None
         take()
-        if self._came is None:
+        if self._current is None:
             acknowledge()
         else:
-            self._came.add_done_callback(lambda task: task.exception() or acknowledge())
+            self._current.add_done_callback(lambda task: task.exception() or acknowledge())
 
     def received(self, message: MqttMessage) -> None:
         """Start storing the runs that a message triggers."""
@@ -139,7 +139,7 @@ class Topics:
         task = asyncio.get_running_loop().create_task(
             self.happened(message.topic, read_payload(message.payload), message)
         )
-        self._came = task
+        self._current = task
         self._working.add(task)
         task.add_done_callback(self._done)
 
@@ -155,7 +155,7 @@ class Topics:
     def connected(self, properties: Mapping[str, Any]) -> None:
         """Subscribe to the topics of all jobs."""
         assert self._client is not None, "a client that tells is there"
-        for topic in self._wanted:
+        for topic in self._filters:
             self._client.subscribe(MqttSubscription(topic, qos=1))
 
     def disconnected(self, reason: str) -> None:

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.apprise_urls import is_apprise_receiver
-from vgd_kernel.features.jobs.courier import Courier, Letter
+from vgd_kernel.features.jobs.delivery import Notification, NotificationSender
 from vgd_kernel.features.monitoring.alerting.alert import (
     Alert,
     Silence,
@@ -51,7 +51,7 @@ class Alerts:
         table: AlertTable,
         settings: TelemetrySettings,
         root: Path,
-        courier: Courier,
+        courier: NotificationSender,
         *,
         clock: Callable[[], float] = time.time,
     ) -> None:
@@ -244,7 +244,7 @@ class Alerts:
             body = waiting[0]
             level = logging.WARNING if body["status"] == "firing" else logging.INFO
             topic = f"alerts/{body['status']}"
-            letter = Letter(to, body["subject"], body["text"], topic, body, level, _shown(to))
+            letter = Notification(to, body["subject"], body["text"], topic, body, level, _shown(to))
             if await self._courier.deliver(
                 letter, partial(self._undelivered.__setitem__, receiver)
             ):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.jobs.courier import Courier
+from vgd_kernel.features.jobs.delivery import NotificationSender
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.cluster_samples import ClusterSamples
@@ -19,7 +19,7 @@ def setup(platform: Platform) -> Hooks:
     settings, deployments = platform.settings, platform[Deployments]
     collector = Collector(settings.telemetry.metrics_interval_s)
     collector.add_source(ClusterSamples(deployments))
-    courier = Courier(settings[ScheduleSettings], deployments.send)
+    courier = NotificationSender(settings[ScheduleSettings], deployments.send)
     alerts = Alerts(platform.store[AlertTable], settings.telemetry, platform.root, courier)
     collector.subscribe(alerts.observe)
     recorder = Recorder(platform.store.folder, settings[SeriesSettings], alerts)

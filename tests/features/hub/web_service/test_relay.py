@@ -19,8 +19,8 @@ from waiting import until
 from vgd_kernel.features.hub.web_service.__main__ import RELAY_ROUTES
 from vgd_kernel.features.hub.web_service.owners import HubUser
 from vgd_kernel.features.hub.web_service.relay import Relay
+from vgd_kernel.features.jobs.delivery import send_mail
 from vgd_kernel.features.jobs.mail import Attachment, Mail
-from vgd_kernel.features.jobs.mail_route import send_mail
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.topics import Topics, broker_options
 from vgd_kernel.model.errors import PlatformError

@@ -25,12 +25,12 @@ from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.jobs import mail
 from vgd_kernel.features.jobs.apprise_urls import Destination
-from vgd_kernel.features.jobs.courier import Courier, Letter
-from vgd_kernel.features.jobs.job_secrets import stored_notify
+from vgd_kernel.features.jobs.delivery import Notification, NotificationSender
 from vgd_kernel.features.jobs.mailer import Mailer
 from vgd_kernel.features.jobs.model import Notify
 from vgd_kernel.features.jobs.nodes._text import as_text
 from vgd_kernel.features.jobs.settings import ScheduleSettings
+from vgd_kernel.features.jobs.validation import stored_notify
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.confinement import FOLDER, Policy
 from vgd_kernel.services.client import Client
@@ -131,7 +131,7 @@ async def test_tables_charts_and_files_are_attached(running, mailbox, tmp_path):
         assert list(files_of(mailbox)) == ["rows.csv", "trend.html", "a.bin", "notes.txt"]
         assert b'"x":["\\u003c/script>"]' in files_of(mailbox)["trend.html"]
         assert "was not found" in await send(payload="", attachments=["absent.csv"])
-        assert "limit of 15 MB" in await send(payload=bytes(mail.MOST_BYTES))
+        assert "limit of 15 MB" in await send(payload=bytes(mail.MAX_BYTES))
     async with running(email(mailbox, tables="excel")) as send:
         assert await send(payload=TABLE.to_dict("records")) == ""
     workbook = io.BytesIO(files_of(mailbox)["table.xlsx"])
@@ -297,16 +297,16 @@ async def test_notify_refuses_what_it_cannot_check(running, web, tmp_path):
 
 async def test_a_job_notifies_the_same_services_and_stores_no_token(web, tmp_path):
     store = SecretStore(tmp_path / "secrets", installed())
-    courier = Courier(ScheduleSettings(), None, waits_s=[0])
+    courier = NotificationSender(ScheduleSettings(), None, waits_s=[0])
     courier.resolve = store.resolve
     for url in (f"notify:{SLACK}", "https://discord.com/api/webhooks/1234/markerToken"):
         stored = stored_notify(store, Notify(to=url))
         assert "marker" not in stored.to
         assert stored_notify(store, Notify(to=stored.to)) == stored
-        assert await courier.deliver(Letter(stored.to, "Job failed", "No rows", "", {}))
+        assert await courier.deliver(Notification(stored.to, "Job failed", "No rows", "", {}))
         assert "No rows" in json.dumps(web.bodies.pop())
     web.status = 404
-    assert not await courier.deliver(Letter(stored.to, "Job failed", "No rows", "", {}))
+    assert not await courier.deliver(Notification(stored.to, "Job failed", "No rows", "", {}))
 
 
 async def test_without_a_host_the_server_sends_the_email(running, mailbox, tmp_path, monkeypatch):

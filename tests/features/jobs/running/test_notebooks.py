@@ -141,12 +141,12 @@ async def test_an_input_file_that_is_not_there_is_named(notebooks, report):
 
 
 def test_only_the_newest_runs_are_remembered(tmp_path, monkeypatch):
-    monkeypatch.setattr(cache, "MOST_KEPT", 2)
-    known = cache.Cache(tmp_path)
+    monkeypatch.setattr(cache, "MAX_ENTRIES", 2)
+    known = cache.NotebookCache(tmp_path)
     copy = tmp_path / "copy.ipynb"
     copy.touch()
     for number in range(3):
-        known.keep(str(number), cache.Found(copy, {}, 1.0, 1.0))
+        known.keep(str(number), cache.CachedRun(copy, {}, 1.0, 1.0))
         os.utime(tmp_path / "runs" / "cache" / f"{number}.json", (number, number))
     assert [known.find(str(number), 0) is not None for number in range(3)] == [False, True, True]
 

@@ -1,13 +1,13 @@
 """What an executed notebook keeps of large outputs."""
 
-from vgd_kernel.features.jobs.running.output_limits import MOST_PRINTED, OutputBudget
+from vgd_kernel.features.jobs.running.notebook_client import MAX_PRINTED, OutputBudget
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE
 
 CHART = {"data": {"image/png": "x" * 30_000_000}}
 
 
 def test_each_cell_may_print_up_to_the_limit():
-    budget, text = OutputBudget(), {"name": "stdout", "text": "x" * MOST_PRINTED}
+    budget, text = OutputBudget(), {"name": "stdout", "text": "x" * MAX_PRINTED}
     for _ in range(2):
         budget.next_cell()
         assert budget.admit("stream", text) == (text, "")

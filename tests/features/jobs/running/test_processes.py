@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
-from vgd_kernel.features.jobs.running import processes
-from vgd_kernel.features.jobs.running.processes import Processes
+from vgd_kernel.features.jobs.running import process as processes
+from vgd_kernel.features.jobs.running.process import RunProcessPool
 
 pytestmark = pytest.mark.asyncio
 
@@ -20,7 +20,7 @@ async def end(started):
 
 
 async def test_a_process_that_was_expected_is_taken_and_then_none_is_left():
-    ours = Processes(os.environ)
+    ours = RunProcessPool(os.environ)
     ours.expect(COMMAND, 2)
     ours.expect(COMMAND, 1)  # there are enough
     (waiting,) = ours._waiting.values()
@@ -31,7 +31,7 @@ async def test_a_process_that_was_expected_is_taken_and_then_none_is_left():
 
 
 async def test_a_process_that_died_meanwhile_is_not_taken():
-    ours = Processes(os.environ)
+    ours = RunProcessPool(os.environ)
     ours.expect((sys.executable, "-S", "-c", ""), 1)
     (waiting,) = ours._waiting.values()
     dead = (await waiting[0]).process
@@ -42,13 +42,13 @@ async def test_a_process_that_died_meanwhile_is_not_taken():
 
 
 async def test_who_is_not_taken_ends(monkeypatch):
-    monkeypatch.setattr(processes, "KEPT_S", 0.001)
-    ours = Processes(os.environ)
+    monkeypatch.setattr(processes, "IDLE_S", 0.001)
+    ours = RunProcessPool(os.environ)
     ours.expect(COMMAND, 1)
     (waiting,) = ours._waiting.values()
     process, _ = await waiting[0]
     assert await process.wait() == 0
-    monkeypatch.setattr(processes, "KEPT_S", 60)
+    monkeypatch.setattr(processes, "IDLE_S", 60)
     ours.expect(COMMAND, 1)
     process, _ = await waiting[0]
     await ours.close()

@@ -18,7 +18,7 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.backup.cli import archives
 from vgd_kernel.features.backup.model import BackupOrder
 from vgd_kernel.features.hub.cli.hub_folder import hub_in
-from vgd_kernel.features.jobs.cli.watching import watch_run
+from vgd_kernel.features.jobs.cli.progress import watch_run
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.settings import read_settings, whole_environment
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from vgd_kernel.features.history.notebook.run_history import RunHistory
 from vgd_kernel.features.history.rows import last_run
-from vgd_kernel.features.jobs.cli.watching import watch_run
+from vgd_kernel.features.jobs.cli.progress import watch_run
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob
 from vgd_kernel.features.jobs.notebook.job_runs import ShownRun
 from vgd_kernel.model.errors import FlowError

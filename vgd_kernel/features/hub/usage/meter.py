@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.hub.usage.processes import Family, families, is_own_worker
 from vgd_kernel.features.hub.usage.rulings import Use
-from vgd_kernel.features.jobs.running.going import Going
+from vgd_kernel.features.jobs.running.active_run import ActiveRun
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 
@@ -50,7 +50,7 @@ class Reading:
     elapsed_s: float
     space: Use
     flows: dict[Key, Use] = field(default_factory=dict)
-    runs: defaultdict[Key, list[Going]] = field(default_factory=lambda: defaultdict(list))
+    runs: defaultdict[Key, list[ActiveRun]] = field(default_factory=lambda: defaultdict(list))
     ended: defaultdict[Key, list[float]] = field(default_factory=lambda: defaultdict(list))
     processes: defaultdict[Key, list[Any]] = field(default_factory=lambda: defaultdict(list))
     workers: defaultdict[Key, list[int]] = field(default_factory=lambda: defaultdict(list))
@@ -69,11 +69,11 @@ class Meter:
         """Take the name of the space, what it runs, and what returns its newest metrics."""
         self.space, self._store = space, store
         self._deployments, self._snapshot = deployments, snapshot
-        self._going: dict[Going, str | None] = {}
+        self._going: dict[ActiveRun, str | None] = {}
         self._cpu_s: dict[object, float] = {}
         self._at_s = time.monotonic()
 
-    def follow(self, going: Going) -> None:
+    def follow(self, going: ActiveRun) -> None:
         """Measure a run from now on."""
         self._going[going] = None
 
@@ -94,7 +94,7 @@ class Meter:
         self._add_workers(reading, measured, before)
         return reading
 
-    def _measure(self, going: list[Going], workers: dict[int, str]) -> dict[int, Family]:
+    def _measure(self, going: list[ActiveRun], workers: dict[int, str]) -> dict[int, Family]:
         for each in going:
             if self._going[each] is None:
                 run = self._store[RunTable].get(each.run)
@@ -110,7 +110,7 @@ class Meter:
         return (self._cpu_s[key] - before.get(key, 0.0)) / over_s
 
     def _add_run(
-        self, reading: Reading, going: Going, family: Family | None, before: dict[object, float]
+        self, reading: Reading, going: ActiveRun, family: Family | None, before: dict[object, float]
     ) -> None:
         key = "job", str(self._going[going])
         job = reading.flows.setdefault(key, Use("job", key[1]))

@@ -33,7 +33,7 @@ from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.features.hub.spaces.variables import relays_vault, vault_files, without_credentials
 from vgd_kernel.features.hub.web_service.owners import RUNS, HubUser, Owners
-from vgd_kernel.features.jobs.mail import MOST_BYTES, Mail, MailBody, Rejection, send_by_smtp
+from vgd_kernel.features.jobs.mail import MAX_BYTES, Mail, MailBody, Rejection, send_by_smtp
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import VgdError
@@ -213,8 +213,8 @@ class Relay:
         recipients = mail.recipients()
         if len(recipients) > MAX_RECIPIENTS:
             raise web.HTTPError(400, "An email can have at most %d recipients.", MAX_RECIPIENTS)
-        if sum(len(each.content) for each in mail.attachments) > MOST_BYTES:
-            raise web.HTTPError(413, "Attachments are limited to %g MB in total.", MOST_BYTES / 1e6)
+        if sum(len(each.content) for each in mail.attachments) > MAX_BYTES:
+            raise web.HTTPError(413, "Attachments are limited to %g MB in total.", MAX_BYTES / 1e6)
         patterns = listed(self._hub.hub_mail_recipients.lower())
         allowed, rejections = [], []
         for address in recipients:

@@ -26,10 +26,10 @@ from vgd_kernel.cli.run import Printer
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.jobs.running.child import ParentChannel, serve
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow, with_values
 from vgd_kernel.features.jobs.running.folder import RETRIED
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.features.jobs.running.reports import Reports, serve
 from vgd_kernel.features.jobs.running.results import add_result, read_results
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.confinement import Policy
@@ -48,7 +48,7 @@ from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.settings import read_settings
 from vgd_kernel.system.signals import INTERRUPT, signal_main_thread
 
-FIRST = (
+WARM_UP_FLOW = (
     {"id": "tab", "type": "tab"},
     {"id": "in", "type": "inject", "z": "tab", "wires": [["out"]]},
     {"id": "out", "type": "debug", "z": "tab", "wires": []},
@@ -61,11 +61,11 @@ PROGRESS_S = 0.25
 BLOCKED_S = 0.3
 """An event loop that does not take a stop request within this time is blocked by a node."""
 
-MOST_RESULT_BYTES = 10_000_000
+MAX_RESULT_BYTES = 10_000_000
 """Debug values are recorded as they come up to this size; after that only the last ones are."""
 
 
-def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
+def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     """Run a flow to its end and return its results.
 
     Args:
@@ -77,11 +77,11 @@ def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
         TargetError: A node was left out, could not start, or failed and nothing took its error.
     """
     file, folder, values = Path(task["target"]), Path(task["folder"]), dict(task["parameters"])
-    written = read_flow(Path(task.get("source", file)))
-    document = FlowDocument(with_values(written.entries(), values))
-    history = HistoryWriter(folder, written, installed())
+    original = read_flow(Path(task.get("source", file)))
+    document = FlowDocument(with_values(original.entries(), values))
+    history = HistoryWriter(folder, original, installed())
     history.facts["is_job"] = True  # its nodes may run further flows
-    retry = _plan_retry(folder, written, history) if task.get("is_retry") else None
+    retry = _plan_retry(folder, original, history) if task.get("is_retry") else None
     for problem in check_flow(document, types_for(document, None, "jobs", may_run=True)):
         if problem.severity == "error":
             say(f"vgd: error: {problem}", error=True)
@@ -140,7 +140,7 @@ class _Watcher:
         self._print(event)
         match event:
             case DebugMessage(name=name, value=value) if name:
-                if self._recorded_bytes < MOST_RESULT_BYTES:
+                if self._recorded_bytes < MAX_RESULT_BYTES:
                     self._recorded_bytes += add_result(self._folder, name, to_jsonable(value))
                 else:
                     self._last_values[name] = to_jsonable(value)
@@ -172,7 +172,7 @@ class _Stop:
         self.is_interrupted = threading.Event()
 
     def request(self) -> bool:
-        """Make the loop raise `KeyboardInterrupt`; see `Reports.on_stop`."""
+        """Make the loop raise `KeyboardInterrupt`; see `ParentChannel.on_stop`."""
         self._loop.call_soon_threadsafe(self._leave_loop)
         if not self.is_interrupted.wait(BLOCKED_S):
             signal_main_thread(INTERRUPT)
@@ -209,7 +209,7 @@ async def _run(
     options: RunOptions,
     values: Mapping[str, Any],
     watcher: _Watcher,
-    reports: Reports,
+    reports: ParentChannel,
     stop: _Stop,
     history: HistoryWriter,
     retry: Retry | None,
@@ -217,10 +217,10 @@ async def _run(
     watcher.names = {entry["id"]: str(entry.get("name") or entry["type"]) for entry in document}
     confined = under_policy(document, "jobs")
     run = stop.run = await start_run(confined, installed(), options, history=history)
-    telling = asyncio.ensure_future(_tell(run, watcher, reports))
+    reporter = asyncio.ensure_future(_report_progress(run, watcher, reports))
     try:
         starts = None if retry is None else retry.start(run)
-        _press(run, document, values.get("payload"), starts)
+        _trigger_injects(run, document, values.get("payload"), starts)
         seconds = float(values.get("run_for_s") or 0) if retry is None else 0
         if seconds:
             await asyncio.sleep(seconds)
@@ -229,12 +229,14 @@ async def _run(
             await run.idle()
         watcher.failures |= {fault.node: str(fault) for fault in run.start_failures()}
     finally:
-        telling.cancel()
+        reporter.cancel()
         if not stop.is_interrupted.is_set():
             await run.stop()
 
 
-def _press(run: Run, document: FlowDocument, payload: Any, only: Collection[str] | None) -> None:
+def _trigger_injects(
+    run: Run, document: FlowDocument, payload: Any, only: Collection[str] | None
+) -> None:
     """Trigger all inject nodes with the same message id, so that steps can join them.
 
     A payload also goes to the other nodes with a button that nothing else would start. A retry
@@ -255,31 +257,31 @@ def _press(run: Run, document: FlowDocument, payload: Any, only: Collection[str]
             run.inject(plan.id, {"_msgid": run.id[:16], **properties})
 
 
-async def _tell(run: Run, watcher: _Watcher, reports: Reports) -> None:
-    told: tuple[int, int, str] | None = None
+async def _report_progress(run: Run, watcher: _Watcher, reports: ParentChannel) -> None:
+    reported: tuple[int, int, str] | None = None
     while True:
         counters = run.counters().values()
         now = (sum(node.received > 0 for node in counters), len(counters), watcher.text)
-        if now != told:
-            told = now
+        if now != reported:
+            reported = now
             reports.progress(*now)
         await asyncio.sleep(PROGRESS_S)
 
 
-async def get_ready() -> None:
+async def warm_up() -> None:
     """Run a trivial flow, so that imports and compilation happen before the task arrives.
 
     It has no services, because those depend on the variables that come with the task.
     """
     read_settings(Path.cwd())
-    run = await start(FlowDocument(FIRST), installed(), RunOptions())
+    run = await start(FlowDocument(WARM_UP_FLOW), installed(), RunOptions())
     run.send("in", {})
     await run.idle()
     await run.stop()
 
 
 if __name__ == "__main__":
-    asyncio.run(get_ready())
+    asyncio.run(warm_up())
     make_sleep_interruptible()
     code = 1
     try:

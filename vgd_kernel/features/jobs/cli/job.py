@@ -24,7 +24,7 @@ from vgd_kernel.features.jobs.cli.job_fields import (
     refuse_unused,
     send_parameters,
 )
-from vgd_kernel.features.jobs.cli.watching import watch_run
+from vgd_kernel.features.jobs.cli.progress import watch_run
 from vgd_kernel.features.jobs.model import ENDED, trigger_text
 from vgd_kernel.model.errors import FlowError
 
@@ -84,34 +84,36 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
             "repeated"
         ),
     )  # fmt: skip
-    made = {"add": add}
+    parsers = {"add": add}
     for verb, text in _VERBS.items():
-        made[verb] = verbs.add_parser(verb, help=text, description=text)
+        parsers[verb] = verbs.add_parser(verb, help=text, description=text)
         if verb != "list":
-            made[verb].add_argument("job", metavar="JOB", help="ID or name")
-    add_parameters(made["run"])
-    made["run"].add_argument(
+            parsers[verb].add_argument("job", metavar="JOB", help="ID or name")
+    add_parameters(parsers["run"])
+    parsers["run"].add_argument(
         "--no-wait", action="store_true", help="do not wait for the run to finish"
     )
-    made["run"].add_argument(
+    parsers["run"].add_argument(
         "--resume", metavar="RUN", default="",
         help="ID of a failed run to resume; notebooks that already succeeded are skipped",
     )  # fmt: skip
-    made["run"].add_argument(
+    parsers["run"].add_argument(
         "--due", metavar="TIME", default="",
         help="date or time that the run is for, in the job's time zone (default: now)",
     )  # fmt: skip
-    add_backfill_arguments(made["backfill"])
-    made["logs"].add_argument(
+    add_backfill_arguments(parsers["backfill"])
+    parsers["logs"].add_argument(
         "run_id", metavar="RUN", nargs="?", help="run ID (default: the latest run)"
     )
-    made["logs"].add_argument(
+    parsers["logs"].add_argument(
         "--follow", action="store_true", help="follow the log until the run finishes"
     )
-    made["report"].add_argument("run_id", metavar="RUN", nargs="?", default="", help="run ID")
-    made["report"].add_argument("-o", "--output", metavar="FILE", help="NAME.html or NAME.pdf")
-    made["approve"].add_argument("--yes", action="store_true", help="do not ask for confirmation")
-    take_json(made.values())
+    parsers["report"].add_argument("run_id", metavar="RUN", nargs="?", default="", help="run ID")
+    parsers["report"].add_argument("-o", "--output", metavar="FILE", help="NAME.html or NAME.pdf")
+    parsers["approve"].add_argument(
+        "--yes", action="store_true", help="do not ask for confirmation"
+    )
+    take_json(parsers.values())
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -131,10 +133,10 @@ def run(arguments: argparse.Namespace) -> int:
             def create(values: dict[str, Any]) -> dict[str, Any]:
                 return client.create_job(target, **{**fields, "parameters": values})
 
-            made = send_parameters(client, target, arguments.parameter, create)
-            if made.get("watches") and not arguments.json:
-                say(f"The job watches {made['watches']}", error=True)
-            return _show_jobs(arguments, [made])
+            created = send_parameters(client, target, arguments.parameter, create)
+            if created.get("watches") and not arguments.json:
+                say(f"The job watches {created['watches']}", error=True)
+            return _show_jobs(arguments, [created])
         if arguments.verb == "list":
             return _show_jobs(arguments, client.jobs())
         if arguments.verb == "report":
@@ -165,10 +167,10 @@ def run(arguments: argparse.Namespace) -> int:
             case "logs":
                 return _print_log(client, job, arguments)
             case "cancel":
-                going = [run for run in client.runs(job["id"]) if run["state"] not in ENDED]
-                if any(run.get("backfill") for run in going):
+                active = [run for run in client.runs(job["id"]) if run["state"] not in ENDED]
+                if any(run.get("backfill") for run in active):
                     cancel_backfills(client, job)
-                _show_runs(arguments, [client.cancel_run(job["id"], run["id"]) for run in going])
+                _show_runs(arguments, [client.cancel_run(job["id"], run["id"]) for run in active])
             case "pause":
                 return _show_jobs(arguments, [client.pause_job(job["id"])])
             case "resume":
@@ -239,8 +241,8 @@ def _job_row(job: dict[str, Any]) -> dict[str, Any]:
         **job,
         "target": f"{job['target']} (missing)" if job.get("problem") else job["target"],
         "when": trigger_text(job["trigger"]),
-        "next": "paused" if job["paused"] else _moment(job["next_run"]),
-        "last": last and f"{last['state']} {_moment(last['scheduled'])}",
+        "next": "paused" if job["paused"] else _local_time(job["next_run"]),
+        "last": last and f"{last['state']} {_local_time(last['scheduled'])}",
     }
 
 
@@ -259,11 +261,11 @@ def _run_rows(runs: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
     for run in runs:
         ended = run["finished"] is not None and run["started"] is not None
         took = f"{run['finished'] - run['started']:.1f} s" if ended else None
-        due = run.get("due_time", "").replace("T", " ") or _moment(run["scheduled"])
+        due = run.get("due_time", "").replace("T", " ") or _local_time(run["scheduled"])
         yield {**run, "due": due, "took": took, "try": run["attempt"]}
 
 
-def _moment(epoch_s: float | None) -> str | None:
+def _local_time(epoch_s: float | None) -> str | None:
     """Return a time in the zone of this machine, with the name of that zone."""
     if epoch_s is None:
         return None

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.jobs.cli.watching import watch_backfill
-from vgd_kernel.features.jobs.model import BACKFILL_ACTIONS, MOST_BACKFILL_RUNS
+from vgd_kernel.features.jobs.cli.progress import watch_backfill
+from vgd_kernel.features.jobs.model import BACKFILL_ACTIONS, MAX_BACKFILL_RUNS
 from vgd_kernel.model.errors import FlowError
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 EPILOG = (
     "Runs the job once for each time at which its schedule was due, oldest first, up to\n"
-    f"{MOST_BACKFILL_RUNS} times per backfill. Times that have succeeded in the job's run history "
+    f"{MAX_BACKFILL_RUNS} times per backfill. Times that have succeeded in the job's run history "
     "are\nskipped unless --rerun is given. Backfill runs alternate with scheduled runs and "
     "continue after a\nserver restart.\nWithout --from, lists the job's backfills. Exits with 1 "
     "if a run failed or was canceled.\n"

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, get_args
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.pairs import read_pairs
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.jobs.model import Enclosure, Occasion
+from vgd_kernel.features.jobs.model import AttachmentKind, Occasion
 from vgd_kernel.features.jobs.running.parameters import read_text
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.services.local_zone import moment_in
@@ -126,7 +126,7 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
         ),
     )  # fmt: skip
     parser.add_argument(
-        "--attach", type=_some_of(get_args(Enclosure)), default=[], metavar="WHAT",
+        "--attach", type=_some_of(get_args(AttachmentKind)), default=[], metavar="WHAT",
         help=(
             "report formats to attach to emails: comma-separated list of html, pdf, tables; up to "
             "15 MB"
@@ -194,7 +194,7 @@ def send_parameters(
 
 def _notify(arguments: argparse.Namespace) -> list[dict[str, Any]]:
     """Return the job's notifications; only emails get the attachments."""
-    mails = [whom for whom in arguments.notify if whom.startswith("mailto:")]
+    mails = [recipient for recipient in arguments.notify if recipient.startswith("mailto:")]
     if (arguments.attach and not mails) or (arguments.notify_on and not arguments.notify):
         raise FlowError(
             "--attach and --notify-on require a recipient. Add --notify mailto:ADDRESS."
@@ -202,8 +202,8 @@ def _notify(arguments: argparse.Namespace) -> list[dict[str, Any]]:
     on = arguments.notify_on or (["failure", "success"] if arguments.attach else None)
     attach = {"attach": arguments.attach} if arguments.attach else {}
     return [
-        {"to": whom, **({"on": on} if on else {}), **(attach if whom in mails else {})}
-        for whom in arguments.notify
+        {"to": recipient, **({"on": on} if on else {}), **(attach if recipient in mails else {})}
+        for recipient in arguments.notify
     ]
 
 
@@ -262,5 +262,5 @@ def read_fields(arguments: argparse.Namespace) -> dict[str, Any]:
 
 
 def _placement(arguments: argparse.Namespace) -> dict[str, Any]:
-    given = {"labels": read_pairs(arguments.on), "bring_packages": arguments.bring_packages}
-    return {name: value for name, value in given.items() if value}
+    fields = {"labels": read_pairs(arguments.on), "bring_packages": arguments.bring_packages}
+    return {name: value for name, value in fields.items() if value}

@@ -10,7 +10,7 @@ from __future__ import annotations
 from vgd_kernel.features.jobs.exporting.airflow import to_airflow
 from vgd_kernel.features.jobs.exporting.argo import to_argo
 from vgd_kernel.features.jobs.exporting.plans import read_plan
-from vgd_kernel.features.jobs.exporting.reading import read_workflow
+from vgd_kernel.features.jobs.exporting.reader import read_workflow
 from vgd_kernel.features.jobs.exporting.workflow import Export, ExportError, Workflow
 
 __all__ = (

@@ -13,7 +13,7 @@ from vgd_kernel.model.wiring import is_structural, links_of, wires_of
 
 Node = Mapping[str, Any]
 
-PASSAGES = frozenset({"junction", "link in", "link out"})
+PASS_THROUGH = frozenset({"junction", "link in", "link out"})
 """Node types that pass messages through unchanged."""
 
 
@@ -103,7 +103,7 @@ def _sources(
                 "each notebook only once. Remove a wire."
             )
         seen.add(node["id"])
-        if node["type"] in PASSAGES:
+        if node["type"] in PASS_THROUGH:
             waiting += feeders[node["id"]]
         elif node["type"] == "notebook" or (node["type"] == "inject" and not feeders[node["id"]]):
             sources.append(node)
@@ -136,6 +136,6 @@ def _left_behind(
             own = node.get("vgd")
             for key in own if isinstance(own, Mapping) else ():
                 yield f'The setting "{key}" of {describe(node)} is not exported.'
-        elif kind not in (*PASSAGES, "comment"):
+        elif kind not in (*PASS_THROUGH, "comment"):
             why = "no notebook depends on it" if node["id"] in enabled else "it is disabled"
             yield f"T{describe(node)[1:]} is not exported: {why}."

@@ -12,7 +12,7 @@ from typing import Any
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.model.errors import FlowError
 
-MOST_NAME_LENGTH = 48
+MAX_NAME_LENGTH = 48
 """Argo takes 52 characters for a CronWorkflow; the rest is for a number that makes it unique."""
 
 
@@ -94,7 +94,7 @@ def identifier(title: str, separator: str, fallback: str) -> str:
     words = re.findall(r"[a-z0-9]+", plain)
     if not words or words[0][0].isdigit():
         words.insert(0, fallback)
-    return separator.join(words)[:MOST_NAME_LENGTH].rstrip(separator)
+    return separator.join(words)[:MAX_NAME_LENGTH].rstrip(separator)
 
 
 def step_names(

@@ -8,8 +8,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.jobs.enclosing import file_stem
-from vgd_kernel.features.jobs.mail import MOST_BYTES, Attachment
+from vgd_kernel.features.jobs.mail import MAX_BYTES, Attachment
+from vgd_kernel.features.jobs.report_attachments import file_stem
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, Publishing
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
@@ -59,7 +59,7 @@ def _read(path: Path, shown: str) -> Attachment:
         raise FlowError(f"The attachment {shown} was not found, or is not a file. Check the path.")
     try:
         with open_content(path) as file:
-            return Attachment(path.name, file.read(MOST_BYTES + 1))  # enough to exceed the limit
+            return Attachment(path.name, file.read(MAX_BYTES + 1))  # enough to exceed the limit
     except OSError as error:
         raise FlowError(f"The attachment {shown} cannot be read: {error.strerror}.") from None
 

@@ -8,38 +8,44 @@ and the last key of ``steps`` identifies the sender.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from typing import Any
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Annotated, Any
 
-from vgd_kernel.model import Context, Message, Receive
-from vgd_kernel.model.errors import PlatformError
+from pydantic import BeforeValidator
+
+from vgd_kernel.model import Context, Message, Receive, hidden_field, text_field, typed_field
+from vgd_kernel.model.errors import ExpressionError, PlatformError
+from vgd_kernel.model.fields import Item, Text
+from vgd_kernel.model.form import Form, hint
+from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, StepMemory
+from vgd_kernel.model.typed import compile_input, parse_json
 
 Perform = Callable[[Message, dict[str, Any]], Awaitable[NotebookResult]]
 """Does the work of a step; gets the message and the values that are offered by name."""
 
-MOST_WAITING = 1000
+MAX_WAITING = 1000
 """Maximum incomplete joins; the oldest is dropped, since a branch may have failed."""
 
 
 def handler(ctx: Context, perform: Perform) -> Receive:
     """Return a step's handler, which joins its inputs, runs the step and sends the results."""
     last = _memory_of(ctx)
-    gathering = _Gathering(ctx, last)
+    gathering = _InputJoiner(ctx, last)
     turn = asyncio.Lock()
 
     async def receive(msg: Message) -> None:
-        whole = gathering.take(msg)
-        if whole is None:
+        joined = gathering.take(msg)
+        if joined is None:
             return
         async with turn:
-            steps, payload = whole["steps"], whole.get("payload")
-            last[ctx.id] = (str(whole.get("_msgid")), steps)
+            steps, payload = joined["steps"], joined.get("payload")
+            last[ctx.id] = (str(joined.get("_msgid")), steps)
             offered = {name: value for results in steps.values() for name, value in results.items()}
             offered |= payload if isinstance(payload, dict) else {}
             try:
-                done = await perform(whole, offered)
+                done = await perform(joined, offered)
             except Exception:
                 ctx.status("red", "dot", "failed")
                 raise
@@ -48,13 +54,13 @@ def handler(ctx: Context, perform: Perform) -> Receive:
                 ctx.status("green", "ring", f"cached ({took})")
             else:
                 ctx.status("green", "dot", took)
-            whole["payload"] = done.results
-            whole["run"] = {
+            joined["payload"] = done.results
+            joined["run"] = {
                 "output": str(done.output), "duration": done.duration_s, "cached": done.cached,
             }  # fmt: skip
             before = {id: results for id, results in steps.items() if id != ctx.id}
-            whole["steps"] = {**before, ctx.id: done.results}
-            ctx.send(whole)
+            joined["steps"] = {**before, ctx.id: done.results}
+            ctx.send(joined)
 
     return receive
 
@@ -67,7 +73,7 @@ def _memory_of(ctx: Context) -> StepMemory:
         return StepMemory()
 
 
-class _Gathering:
+class _InputJoiner:
     """Joins the messages of several upstream steps."""
 
     def __init__(self, ctx: Context, last: StepMemory) -> None:
@@ -92,16 +98,16 @@ class _Gathering:
     def _gather(
         self, id: str, source: str, before: tuple[str, ...], msg: Message
     ) -> Message | None:
-        came = self._waiting.setdefault(id, {})
-        came[source] = msg
-        missing = len(before) - len(came)
+        arrived = self._waiting.setdefault(id, {})
+        arrived[source] = msg
+        missing = len(before) - len(arrived)
         if missing:
             self._ctx.status("yellow", "ring", f"waiting for {missing} more")
-            if len(self._waiting) > MOST_WAITING:
+            if len(self._waiting) > MAX_WAITING:
                 del self._waiting[next(iter(self._waiting))]
             return None
         del self._waiting[id]
-        return _merged([came[step] for step in before])
+        return _merged([arrived[step] for step in before])
 
 
 def _merged(msgs: list[Message]) -> Message:
@@ -113,3 +119,68 @@ def _merged(msgs: list[Message]) -> Message:
                 msg[key] = {**merged[key], **msg[key]}
         merged |= msg
     return merged
+
+
+PARAMETERS_FORM: Form = {
+    "parameters": hint(
+        "Parameters", "Other parameters are filled by name from the payload and from earlier steps."
+    ),
+    "parameters.p": hint("Name"),
+    "parameters.v": hint("=", type="str"),
+}
+
+
+class Value(Item):
+    """One parameter: its name, and where its value comes from."""
+
+    p: Text = text_field("", title="Parameter")
+    v: Any = typed_field("", title="=", type_field="vt")
+    vt: str = hidden_field("str")
+
+
+def as_rows(parameters: Any) -> Any:
+    """Return an object of parameters, or its JSON text, as rows; rows as they are.
+
+    Raises:
+        ValueError: A text that is not the JSON of an object.
+    """
+    if isinstance(parameters, str):
+        try:
+            parameters = parse_json(parameters) if parameters.strip() else {}
+        except ExpressionError as error:
+            raise ValueError(str(error)) from None
+        if not isinstance(parameters, dict):
+            raise ValueError(
+                "the value is not an object; expected a JSON object with one value per parameter"
+            )
+    if not isinstance(parameters, dict):
+        return parameters
+    return [_row(str(name), value) for name, value in parameters.items()]
+
+
+Values = Annotated[list[Value], BeforeValidator(as_rows)]
+"""The field of a step that holds them."""
+
+
+def _row(name: str, value: Any) -> dict[str, Any]:
+    match value:
+        case bool():
+            return {"p": name, "v": str(value).lower(), "vt": "bool"}
+        case int() | float():
+            return {"p": name, "v": str(value), "vt": "num"}
+        case str():
+            return {"p": name, "v": value, "vt": "str"}
+    import json
+
+    return {"p": name, "v": json.dumps(value), "vt": "json"}
+
+
+def compile_values(ctx: Context, rows: Iterable[Value]) -> Callable[[Message], dict[str, Any]]:
+    """Return a function that evaluates the rows for a message, omitting missing values."""
+    compiled = [(row.p, compile_input(row.v, row.vt, ctx)) for row in rows if row.p]
+
+    def values(msg: Message) -> dict[str, Any]:
+        evaluated = {name: evaluate(msg) for name, evaluate in compiled}
+        return {name: value for name, value in evaluated.items() if value is not UNDEFINED}
+
+    return values

@@ -6,8 +6,7 @@ from typing import Any
 
 from pydantic import Field
 
-from vgd_kernel.features.jobs.nodes._steps import handler
-from vgd_kernel.features.jobs.nodes._values import PARAMETERS_FORM, Values, compile_values
+from vgd_kernel.features.jobs.nodes._steps import PARAMETERS_FORM, Values, compile_values, handler
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text

@@ -62,9 +62,9 @@ class CheckHandler(VGDHandler):
     async def post(self) -> None:
         """Validate an unsaved job, and return when it would run."""
         fields = await _fields(self)
-        told = await (await self.platform())[Schedule].preview(fields)
-        problems = [{"field": field, "text": text} for field, text in told.problems]
-        self.answer({**asdict(told), "problems": problems, "defaults": defaults()})
+        preview = await (await self.platform())[Schedule].preview(fields)
+        problems = [{"field": field, "text": text} for field, text in preview.problems]
+        self.answer({**asdict(preview), "problems": problems, "defaults": defaults()})
 
 
 class JobHandler(VGDHandler):

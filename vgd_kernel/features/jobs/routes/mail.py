@@ -8,8 +8,8 @@ from dataclasses import asdict
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
+from vgd_kernel.features.jobs.delivery import send_mail
 from vgd_kernel.features.jobs.mail import MailBody
-from vgd_kernel.features.jobs.mail_route import send_mail
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 
 

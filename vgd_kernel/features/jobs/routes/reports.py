@@ -13,9 +13,9 @@ from vgd_server.access import allowed
 from vgd_server.base import BodyError, VGDHandler
 from vgd_server.people import person_of
 
-from vgd_kernel.features.jobs.enclosing import file_stem
 from vgd_kernel.features.jobs.errors import UnknownJobError
 from vgd_kernel.features.jobs.model import ENDED, Job, JobRun
+from vgd_kernel.features.jobs.report_attachments import file_stem
 from vgd_kernel.features.jobs.routes.report_page import POLICY, no_report_page, report_page
 from vgd_kernel.features.jobs.run_report import RunReport, report_url
 from vgd_kernel.features.jobs.service import Schedule
@@ -24,7 +24,7 @@ from vgd_kernel.model.errors import VgdError
 
 FORMATS = ("page", "html", "pdf", "link")
 
-MOST_BYTES = 100_000_000
+MAX_BYTES = 100_000_000
 """Limit for one file of a report; every server that forwards it holds it in memory."""
 
 
@@ -64,8 +64,8 @@ class ReportHandler(VGDHandler):
         settings: ScheduleSettings = self.settings["vgd_settings"]()[ScheduleSettings]
         if settings.public_url or settings.space_name:
             return settings
-        asked = f"{self.request.protocol}://{self.request.host}{self.base_url}"
-        return settings.model_copy(update={"public_url": asked})
+        url = f"{self.request.protocol}://{self.request.host}{self.base_url}"
+        return settings.model_copy(update={"public_url": url})
 
     def _format(self) -> str:
         return str(self.get_query_argument("format", "page"))
@@ -120,9 +120,9 @@ def _file(report: RunReport, name: str) -> bytes:
         raise UnknownJobError(
             f"The report has no file {name[:200]!r}. Available files: {', '.join(files) or 'none'}."
         )
-    if files[name].stat().st_size > MOST_BYTES:
+    if files[name].stat().st_size > MAX_BYTES:
         raise BodyError(
-            f"{name} exceeds the download limit of {MOST_BYTES // 10**6} MB. Ask the job's "
+            f"{name} exceeds the download limit of {MAX_BYTES // 10**6} MB. Ask the job's "
             "owner for the file.",
             [],
         )

@@ -11,7 +11,7 @@ from vgd_server.base import MAX_WAIT_S, Body, BodyError, VGDHandler
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.model.trace_context import TraceContext
 
-MOST_DAYS = 370
+MAX_DAYS = 370
 """Maximum timestamps in one request: a little more than a year of days."""
 
 LAST = 1e11
@@ -62,8 +62,8 @@ class RunsHandler(VGDHandler):
             traceparent=trace.headers()["traceparent"] if trace and trace.is_sampled else "",
         )
         warnings = await schedule.undeclared(id, body.parameters)
-        told = {"warnings": warnings} if warnings else {}
-        self.answer({**run.model_dump(mode="json"), **told}, 202)
+        extra = {"warnings": warnings} if warnings else {}
+        self.answer({**run.model_dump(mode="json"), **extra}, 202)
 
 
 class RunHandler(VGDHandler):
@@ -155,9 +155,9 @@ class DaysHandler(VGDHandler):
             bounds = sorted(float(moment) for moment in text.split(","))
         except ValueError:
             bounds = []
-        if not 2 <= len(bounds) <= MOST_DAYS or not 0 <= bounds[0] <= bounds[-1] <= LAST:
+        if not 2 <= len(bounds) <= MAX_DAYS or not 0 <= bounds[0] <= bounds[-1] <= LAST:
             raise BodyError(
-                f"Invalid query parameter at={text[:80]!r}. Pass 2 to {MOST_DAYS} comma-separated "
+                f"Invalid query parameter at={text[:80]!r}. Pass 2 to {MAX_DAYS} comma-separated "
                 "Unix timestamps in seconds.",
                 [{"field": "at", "text": "not a list of timestamps"}],
             )
@@ -172,8 +172,8 @@ class ComingHandler(VGDHandler):
         """Return the scheduled runs in a time range."""
         begin = self.query_number("from", 0)
         end = self.query_number("to", 0)
-        found = await (await self.platform())[Schedule].calendar.coming(begin, end)
-        self.answer({"coming": [{"job": job, "due": due} for job, due in found]})
+        runs = await (await self.platform())[Schedule].calendar.coming(begin, end)
+        self.answer({"coming": [{"job": job, "due": due} for job, due in runs]})
 
 
 ROUTES = [

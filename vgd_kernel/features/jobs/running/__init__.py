@@ -17,7 +17,7 @@ if TYPE_CHECKING:  # notebooks that record a result import this package
     from vgd_kernel.features.jobs.model import Progress
     from vgd_kernel.model.placement import Placement
 
-Tell = Callable[["Progress"], None]
+OnProgress = Callable[["Progress"], None]
 """Receives the progress of a run."""
 
 
@@ -47,7 +47,7 @@ class JobRunner(Protocol):
         *,
         run: str,
         folder: Path,
-        progress: Tell,
+        progress: OnProgress,
         placement: Placement | None = None,
         resume: str | None = None,
         kernel: str = "",

@@ -22,7 +22,7 @@ from vgd_kernel.system.live_files import file_digest, is_side_file
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
-MOST_KEPT = 1000
+MAX_ENTRIES = 1000
 """Maximum cached runs per folder."""
 
 _DATING_NODES = re.compile(r"""write table|WriteTable|\breport\\?["']|\bReport\(""")
@@ -36,7 +36,7 @@ _SUFFIXES = (".py", ".ipynb", ".R", ".sh", ".flow.json")
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class CachedRun:
     """A run that succeeded.
 
     Attributes:
@@ -52,31 +52,33 @@ class Found:
     duration_s: float
 
 
-class Cache:
+class NotebookCache:
     """The cached runs of the notebooks in one folder."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder / RUNS / "cache"
 
-    def find(self, key: str, since: float) -> Found | None:
+    def find(self, key: str, since: float) -> CachedRun | None:
         """Return the cached run for a key, if it started at ``since`` or later."""
         try:
-            kept = json.loads((self._folder / f"{key}.json").read_text(encoding="utf-8"))
-            found = Found(Path(kept["output"]), kept["results"], kept["begun"], kept["duration_s"])
+            entry = json.loads((self._folder / f"{key}.json").read_text(encoding="utf-8"))
+            run = CachedRun(
+                Path(entry["output"]), entry["results"], entry["begun"], entry["duration_s"]
+            )
         except (OSError, ValueError, KeyError, TypeError):
             return None
-        return found if found.begun >= since and found.output.is_file() else None
+        return run if run.begun >= since and run.output.is_file() else None
 
-    def keep(self, key: str, run: Found) -> None:
+    def keep(self, key: str, run: CachedRun) -> None:
         """Remember a run under its key."""
         self._folder.mkdir(parents=True, exist_ok=True)
-        kept = {"output": str(run.output), "results": run.results, "begun": run.begun,
+        entry = {"output": str(run.output), "results": run.results, "begun": run.begun,
                 "duration_s": run.duration_s}  # fmt: skip
         (self._folder / f"{key}.json").write_text(
-            json.dumps(kept) + "\n", encoding="utf-8", newline="\n"
+            json.dumps(entry) + "\n", encoding="utf-8", newline="\n"
         )
         files = sorted(self._folder.glob("*.json"), key=lambda file: file.stat().st_mtime)
-        for old in files[:-MOST_KEPT]:
+        for old in files[:-MAX_ENTRIES]:
             old.unlink(missing_ok=True)
 
 
@@ -97,15 +99,15 @@ def key_of(
     data = read_notebook(notebook)
     cells = code_of(data)
     kernel = data["metadata"].get("kernelspec", {}).get("name", "")
-    whole = hashlib.sha256(
+    digest = hashlib.sha256(
         json.dumps([cells, kernel, dict(values)], sort_keys=True, default=repr).encode()
     )
     if due_time and reads_due_time(notebook):
-        whole.update(due_time.encode())
+        digest.update(due_time.encode())
     if changes := canvas_changes(notebook, data):
-        whole.update(json.dumps(changes, sort_keys=True).encode())
+        digest.update(json.dumps(changes, sort_keys=True).encode())
     if code := local_code(notebook, _sources(notebook, data)):
-        whole.update(json.dumps(code, sort_keys=True).encode())
+        digest.update(json.dumps(code, sort_keys=True).encode())
     for pattern in inputs:
         matches = notebook.parent.glob(pattern)
         files = sorted(path for path in matches if path.is_file() and not is_side_file(path))
@@ -115,8 +117,8 @@ def key_of(
                 f"{notebook.parent}. Correct the node's input files; for a folder, write NAME/*."
             )
         for file in files:
-            whole.update(f"{file.relative_to(notebook.parent)}\0{file_digest(file)}\0".encode())
-    return whole.hexdigest()
+            digest.update(f"{file.relative_to(notebook.parent)}\0{file_digest(file)}\0".encode())
+    return digest.hexdigest()
 
 
 def reads_due_time(notebook: Path) -> bool:

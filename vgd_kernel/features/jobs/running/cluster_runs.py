@@ -7,12 +7,17 @@ import contextlib
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import replace
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.model import Progress
-from vgd_kernel.features.jobs.running import Tell, old_workers
+from vgd_kernel.features.jobs.running import OnProgress
+from vgd_kernel.features.jobs.running.cache import dates_files, reads_due_time
 from vgd_kernel.features.jobs.running.environments import JobEnvironment
+from vgd_kernel.features.jobs.running.flow_parameters import read_flow
+from vgd_kernel.features.jobs.running.folder import LOG
+from vgd_kernel.features.jobs.running.node_types import text_for_worker
 from vgd_kernel.features.jobs.running.orders import (
     CAPABILITY,
     RETRY_CAPABILITY,
@@ -22,7 +27,9 @@ from vgd_kernel.features.jobs.running.orders import (
 )
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.process import EXIT_S, despite_cancellation
+from vgd_kernel.features.jobs.running.targets import kind_of, read_parameters
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.services.cluster.card import ENVIRONMENTS, WorkerCard, describe_labels
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.interrupts import STOP_GRACE_S
@@ -58,7 +65,11 @@ class ClusterRuns:
         self._environment = dict(environment or {})
 
     async def carry_out(
-        self, order: Order, placement: Placement, progress: Tell, own: JobEnvironment | None = None
+        self,
+        order: Order,
+        placement: Placement,
+        progress: OnProgress,
+        own: JobEnvironment | None = None,
     ) -> dict[str, Any]:
         """Run an order on a worker, put its files in the run's folder, and return the results.
 
@@ -85,7 +96,9 @@ class ClusterRuns:
                     replace(order, environment={**self._environment, **order.environment}),
                     workers=workers,
                     labels=placement.labels,
-                    hear=lambda told: progress(Progress(done=told[0], of=told[1], text=told[2])),
+                    hear=lambda event: progress(
+                        Progress(done=event[0], of=event[1], text=event[2])
+                    ),
                 )
                 return delivery
 
@@ -97,8 +110,8 @@ class ClusterRuns:
         if delivery.error:
             raise TargetError(delivery.error)
         if not hasattr(delivery, "is_current"):  # it may have joined after the choice
-            await asyncio.to_thread(old_workers.refuse_unsupported, order)
-            await asyncio.to_thread(old_workers.check_finished, order)
+            await asyncio.to_thread(refuse_unsupported, order)
+            await asyncio.to_thread(check_finished, order)
         return delivery.results
 
 
@@ -113,8 +126,8 @@ def _choose_workers(
     from vgd_kernel.services.cluster.directory import read_cards
 
     declared = read_cards(client.sync(client.scheduler.identity))
-    wanted = placement.labels
-    is_relabeled = any(card.matches(wanted) != labeled(card).matches(wanted) for card in declared)
+    labels = placement.labels
+    is_relabeled = any(card.matches(labels) != labeled(card).matches(labels) for card in declared)
     cards = [
         card
         for card in map(labeled, declared)
@@ -123,7 +136,7 @@ def _choose_workers(
     ]
     if is_relabeled and not cards:
         raise TargetError(
-            f"No worker has {describe_labels(wanted)} and the resources for this job, because "
+            f"No worker has {describe_labels(labels)} and the resources for this job, because "
             "labels were changed on the server. See `vgd device list`."
         )
     if order.bundle and cards:
@@ -141,7 +154,7 @@ def _choose_workers(
         )
     current = [card.name for card in cards if card.can(CAPABILITY)]
     if cards and not current:
-        old_workers.refuse_unsupported(order)
+        refuse_unsupported(order)
     if is_relabeled:
         return current or [card.name for card in cards]
     return current if len(current) < len(cards) else []
@@ -153,14 +166,14 @@ async def _until_ended(client: Any, topic: str) -> AsyncIterator[None]:
     loop, is_idle = asyncio.get_running_loop(), asyncio.Event()
     is_idle.set()
 
-    def hear(event: tuple[float, str]) -> None:
+    def on_event(event: tuple[float, str]) -> None:
         loop.call_soon_threadsafe(is_idle.clear if event[1] == "started" else is_idle.set)
 
     async def wait() -> None:
         with contextlib.suppress(TimeoutError):  # the worker may be gone
             await asyncio.wait_for(is_idle.wait(), STOP_GRACE_S + 2 * EXIT_S)
 
-    client.loop.add_callback(client.subscribe_topic, topic, hear)
+    client.loop.add_callback(client.subscribe_topic, topic, on_event)
     try:
         yield
     except asyncio.CancelledError:
@@ -178,3 +191,59 @@ def _unpack(folder: Path, files: dict[str, bytes]) -> None:
             continue
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(content)
+
+
+# Compatibility checks for workers of release 0.2.0, which get the due time only as a string.
+
+_ERROR = "vgd: error: "
+
+
+def refuse_unsupported(order: Order) -> None:
+    """Raise `TargetError` if a 0.2.0 worker would use the wrong time, type or code."""
+    target, name = Path(order.target), order.environment.get(DUE_PARAMETER_VARIABLE, "")
+    problem = ""
+    if kind_of(target) == "notebook":
+        parameter = (read_parameters(target) or {}).get(name)
+        if parameter is not None and parameter.time_type:
+            problem = f"cannot pass the due time as a {parameter.time_type}"
+    else:
+        steps = [entry for entry in read_flow(target) if entry["type"] == "notebook"]
+        reused = (
+            target.parent / str(step.get("notebook", ""))
+            for step in steps
+            if step.get("reuse") == "always"
+        )
+        if (name and steps) or any(path.is_file() and reads_due_time(path) for path in reused):
+            problem = "does not pass the due time on to notebook nodes"
+        if order.text != target.read_bytes() and text_for_worker(target) == order.text:
+            problem = "runs built-in node types in place of a package's types of the same name"
+    if order.runs_text:
+        problem = "would run the changed file instead of the approved revision"
+    if _is_for_another_day(order) and dates_files(target):
+        problem = "uses today's date in file names instead of the due date"
+    if problem:
+        raise TargetError(
+            f"The worker for {target.name} runs an older release, which {problem}. Upgrade the "
+            "worker, or run the job on another one."
+        )
+
+
+def _is_for_another_day(order: Order) -> bool:
+    if not (due_time := order.environment.get(DUE_TIME_VARIABLE)):
+        return False
+    due = datetime.fromisoformat(due_time)
+    return due.date() != datetime.now(due.tzinfo).date()
+
+
+def check_finished(order: Order) -> None:
+    """Log what a 0.2.0 worker lacks, and fail a flow in which it left a node out."""
+    log, target = Path(order.folder) / LOG, Path(order.target)
+    with log.open("a+", encoding="utf-8", errors="replace", newline="\n") as file:
+        file.write(
+            "--- the worker runs an older release: it has no output limits and kills a stopped "
+            "run without a grace period\n"
+        )
+        file.seek(0)
+        error = next((line for line in file if line.startswith(f'{_ERROR}node "')), "")
+    if error and kind_of(target) == "flow":
+        raise TargetError(f"{target.name}: {error.removeprefix(_ERROR).strip()}")

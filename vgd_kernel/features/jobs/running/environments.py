@@ -21,7 +21,7 @@ from vgd_kernel.features.environments.prepared import FixedEnvironment, Prepared
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.features.jobs.model import Progress
-from vgd_kernel.features.jobs.running import Tell
+from vgd_kernel.features.jobs.running import OnProgress
 from vgd_kernel.features.jobs.running.orders import Delivery, Order
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.folders import FlowFolder
@@ -33,7 +33,9 @@ from vgd_kernel.settings import read_settings
 class JobEnvironment:
     """The server's side, for one run."""
 
-    def __init__(self, cache: Cache, entries: Entries, progress: Tell, has_consent: bool) -> None:
+    def __init__(
+        self, cache: Cache, entries: Entries, progress: OnProgress, has_consent: bool
+    ) -> None:
         self._cache, self._entries, self._progress = cache, entries, progress
         self._local, self._has_consent = LocalEnvironments(cache), has_consent
 

@@ -48,13 +48,13 @@ def read_flow(path: Path) -> FlowDocument:
 
 def flow_parameters(entries: Iterable[Entry]) -> dict[str, Parameter]:
     """Return the parameters of a flow by name."""
-    found = {
+    parameters = {
         str(pair["name"]): _parameter(pair)
         for entry in entries
         if entry["type"] == "tab"
         for pair in _pairs(entry)
     }
-    return found | STARTING
+    return parameters | STARTING
 
 
 def secret_parameters(entries: Iterable[Entry]) -> set[str]:
@@ -65,10 +65,10 @@ def secret_parameters(entries: Iterable[Entry]) -> set[str]:
 
 def with_values(entries: Iterable[Entry], values: Mapping[str, Any]) -> list[Entry]:
     """Return the entries of a flow whose tabs have given values in their environment."""
-    given = {name: value for name, value in values.items() if name not in STARTING}
+    overrides = {name: value for name, value in values.items() if name not in STARTING}
     return [
-        {**entry, "env": [_given(pair, given) for pair in _pairs(entry)]}
-        if given and entry["type"] == "tab" and _pairs(entry)
+        {**entry, "env": [_with_value(pair, overrides) for pair in _pairs(entry)]}
+        if overrides and entry["type"] == "tab" and _pairs(entry)
         else entry
         for entry in entries
     ]
@@ -95,7 +95,7 @@ def _parameter(pair: Mapping[str, Any]) -> Parameter:
     return Parameter(name, default, _KINDS.get(kind, ""))
 
 
-def _given(pair: Mapping[str, Any], values: Mapping[str, Any]) -> Mapping[str, Any]:
+def _with_value(pair: Mapping[str, Any], values: Mapping[str, Any]) -> Mapping[str, Any]:
     name = pair["name"]
     if name not in values:
         return pair

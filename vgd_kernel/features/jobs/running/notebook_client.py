@@ -18,13 +18,9 @@ from papermill.engines import Engine
 from papermill.log import logger
 from traitlets.config import Config
 
-from vgd_kernel.features.jobs.running.output_limits import (
-    KERNEL_GUARD,
-    MOST_PRINTED,
-    OutputBudget,
-)
+from vgd_kernel.features.jobs.running.child import ParentChannel
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.features.jobs.running.reports import Reports
+from vgd_kernel.features.jobs.running.results import RESULT_TYPE
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 
 _LAUNCHER = "vgd_kernel.features.jobs.kernel_launcher"
@@ -76,7 +72,7 @@ class JobEngine(Engine):  # type: ignore[misc]  # papermill has no types
 
     @classmethod
     def execute_managed_notebook(
-        cls, nb_man: Any, kernel_name: str, *, reports: Reports, **options: Any
+        cls, nb_man: Any, kernel_name: str, *, reports: ParentChannel, **options: Any
     ) -> Any:
         """Execute the notebook; the options are those of the client."""
         client = JobClient(nb_man, kernel_name=kernel_name, log=logger, timeout=None, **options)
@@ -92,7 +88,7 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
         reports: Knows whether the run is being stopped.
     """
 
-    reports: Reports
+    reports: ParentChannel
 
     def __init__(self, nb_man: Any, **options: Any) -> None:
         super().__init__(nb_man, **options)
@@ -116,7 +112,7 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
         """
         kernel = self.wait_for_reply(self.kc.kernel_info())["content"]
         if is_ipython := kernel.get("implementation") == "ipython":
-            self._execute_hidden(KERNEL_GUARD, limit=MOST_PRINTED)
+            self._execute_hidden(KERNEL_GUARD, limit=MAX_PRINTED)
         super().papermill_execute_cells()
         if is_ipython and not self.nb.metadata.papermill.get("exception"):
             reply = self._execute_hidden(_FINISH_FLOWS)
@@ -173,3 +169,108 @@ def _merge_last(outputs: list[Any]) -> None:
             if len(text) < MERGED_CHARACTERS:
                 outputs.pop()
                 outputs[-1]["text"] = text + last["text"]
+
+
+MAX_PRINTED = 5_000_000
+"""Characters that one cell may print to stdout and stderr."""
+
+MAX_OUTPUT = 100_000_000
+"""Characters of all outputs of a notebook: text, tables, charts. GitHub's limit for a file."""
+
+_OVERHEAD = 1000
+"""What a display costs in memory besides its data, so that many empty ones count too."""
+
+KERNEL_GUARD = """
+import sys
+from IPython import get_ipython
+
+shell, printed = get_ipython(), 0
+
+def limited(write):
+    def write_limited(text):
+        global printed
+        if not isinstance(text, str):
+            return write(text)
+        if printed <= limit:
+            room = limit + 1 - printed
+            printed += len(text)
+            write(text[:room])
+        return len(text)
+    return write_limited
+
+def reset(*_):
+    global printed
+    printed = 0
+
+def clear_output(*args, clear=shell.display_pub.clear_output, **kwargs):
+    clear(*args, **kwargs)
+    reset()
+
+sys.stdout.write, sys.stderr.write = limited(sys.stdout.write), limited(sys.stderr.write)
+shell.display_pub.clear_output = clear_output
+shell.events.register("pre_run_cell", reset)
+"""
+"""Runs in an IPython kernel before the first cell, with ``limit`` set. A loop prints faster than a
+client reads, so text beyond the limit must be dropped there, or it piles up in the sockets. One
+character more gets through, by which `OutputBudget` knows that something is missing."""
+
+
+class OutputBudget:
+    """Decides which output messages of a kernel are kept."""
+
+    def __init__(self) -> None:
+        self._earlier = self._cell = self._printed = self._results = 0
+
+    def next_cell(self) -> None:
+        """Start to count for another cell."""
+        self._earlier += self._cell
+        self.clear_cell()
+
+    def clear_cell(self) -> None:
+        """Forget the outputs of the current cell."""
+        self._cell = self._printed = 0
+
+    def admit(self, kind: str, content: Mapping[str, Any]) -> tuple[Mapping[str, Any] | None, str]:
+        """Return the content to keep (None: nothing), and the notice to show after it, if any."""
+        if kind == "stream":
+            return self._admit_text(content)
+        if kind not in ("display_data", "execute_result"):
+            return content, ""
+        size = _size(content["data"]) + _OVERHEAD
+        if RESULT_TYPE in content["data"] and self._results <= MAX_OUTPUT:
+            self._results += size  # results are not lost because other output was too large
+            return content, ""
+        return self._charge(content, size)
+
+    def _admit_text(self, content: Mapping[str, Any]) -> tuple[Mapping[str, Any] | None, str]:
+        room = MAX_PRINTED - self._printed
+        if room < 0:
+            return None, ""
+        self._printed += len(content["text"])
+        text = content["text"][:room]
+        admitted, notice = self._charge({**content, "text": text}, len(text))
+        if admitted is not None and self._printed > MAX_PRINTED:
+            notice = _notice(f"a cell may print {MAX_PRINTED / 1e6:g} MB")
+        return admitted, notice
+
+    def _charge(
+        self, content: Mapping[str, Any], size: int
+    ) -> tuple[Mapping[str, Any] | None, str]:
+        if self._earlier + self._cell > MAX_OUTPUT and self._cell:
+            return None, ""  # this cell has its notice
+        self._cell += size
+        if self._earlier + self._cell <= MAX_OUTPUT:
+            return content, ""
+        return None, _notice(f"a notebook may have {MAX_OUTPUT / 1e6:g} MB of output")
+
+
+def _notice(limit: str) -> str:
+    return f"\n[vgd: output truncated: {limit}. Write large results to a file.]\n"
+
+
+def _size(value: Any) -> int:
+    if isinstance(value, str):
+        return len(value)
+    if isinstance(value, dict):
+        return sum(len(key) + _size(item) for key, item in value.items())
+    return sum(map(_size, value)) if isinstance(value, list) else 8

@@ -74,7 +74,7 @@ def _parse(source: str) -> dict[str, Parameter]:
         tree = parse_python(source)
     except SyntaxError:
         return {}
-    found: dict[str, Parameter] = {}
+    parameters: dict[str, Parameter] = {}
     comments = _comments(source)
     targets: list[ast.expr]
     for statement in tree.body:
@@ -100,7 +100,7 @@ def _parse(source: str) -> dict[str, Parameter]:
         kind = kind if kind in TYPES else ""
         for target in targets:
             if isinstance(target, ast.Name):
-                found[target.id] = Parameter(
+                parameters[target.id] = Parameter(
                     target.id,
                     default,
                     kind,
@@ -109,7 +109,7 @@ def _parse(source: str) -> dict[str, Parameter]:
                     time_type,
                     _time_format(statement.value),
                 )
-    return found
+    return parameters
 
 
 def _time_type(value: ast.expr | None) -> str:

@@ -1,4 +1,4 @@
-"""The process that executes one notebook by papermill; see `reports.serve`.
+"""The process that executes one notebook by papermill; see `child.serve`.
 
 It starts as quickly as it can: what papermill loads and no run needs is left out.
 """
@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.jobs.running.child import ParentChannel, serve
 from vgd_kernel.features.jobs.running.due_time import due_source
 from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
 from vgd_kernel.features.jobs.running.kernels import missing_kernel
@@ -20,7 +21,6 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     read_notebook,
 )
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.features.jobs.running.reports import Reports, serve
 from vgd_kernel.features.jobs.running.results import notebook_results
 from vgd_kernel.model.address_grammar import load_addresses_later
 
@@ -41,7 +41,7 @@ _INJECTED = "injected-parameters"
 _EXPECTED = "raises-exception"
 
 
-def execute(task: Mapping[str, Any], reports: Reports) -> dict[str, Any]:
+def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     """Execute a notebook and return what it recorded.
 
     Args:
@@ -182,11 +182,11 @@ def _raise_for_errors(executed: Any, output: str) -> None:
 
 def _line(error: Any) -> str:
     """Return the location of an error in its cell; other languages get no line number."""
-    if found := _ARROW.search(_COLOURS.sub("", "\n".join(error.traceback))):
-        return f", line {found[1]} ({found[2].strip()[:80]})"
+    if match := _ARROW.search(_COLOURS.sub("", "\n".join(error.traceback))):
+        return f", line {match[1]} ({match[2].strip()[:80]})"
     lines = (error.source or "").strip().split("\n")
-    if found := _NO_PYTHON.search(error.evalue):
-        return f", line {found[1]} ({lines[int(found[1]) - 1].strip()[:80]})"
+    if match := _NO_PYTHON.search(error.evalue):
+        return f", line {match[1]} ({lines[int(match[1]) - 1].strip()[:80]})"
     return f" ({lines[0][:80]})"
 
 
@@ -197,8 +197,8 @@ def _language(notebook: Path, kernel: str | None) -> str | None:
     facts = read_notebook(notebook)["metadata"]
     spec = facts.get("kernelspec", {})
     name = kernel or spec.get("name")
-    says = facts.get("language_info", {}).get("name") or spec.get("language")
-    if name is None or (says and not kernel):
+    language = facts.get("language_info", {}).get("name") or spec.get("language")
+    if name is None or (language and not kernel):
         return None
     return str(KernelSpecManager().get_kernel_spec(name).language)
 
@@ -206,7 +206,7 @@ def _language(notebook: Path, kernel: str | None) -> str | None:
 class _Cells:
     """Reports the running cell, numbered as it was before papermill injected cells."""
 
-    def __init__(self, reports: Reports) -> None:
+    def __init__(self, reports: ParentChannel) -> None:
         self.number = 0
         self.reports = reports
         self._cells: Sequence[Any] = ()
@@ -221,8 +221,8 @@ class _Cells:
         line = cell["source"].strip().partition("\n")[0].lstrip("#% ")[:60]
         text = f"cell {self.number}: {line}"
         sys.stderr.write(f"--- {text}\n")
-        whole = len(self._cells) - _count(self._cells, _INJECTED)
-        self.reports.progress(self.number - 1, whole, text)
+        total = len(self._cells) - _count(self._cells, _INJECTED)
+        self.reports.progress(self.number - 1, total, text)
 
 
 def _count(cells: Sequence[Any], tag: str) -> int:

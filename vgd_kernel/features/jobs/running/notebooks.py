@@ -17,7 +17,7 @@ from vgd_kernel.engine.tracer import current_trace
 from vgd_kernel.features.jobs.kernel_launcher import rules_for
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
-from vgd_kernel.features.jobs.running.cache import Cache, Found, key_of
+from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, key_of
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.features.jobs.running.folder import NOTEBOOK_VARIABLE, RUNS, new_folder, step_folder
 from vgd_kernel.features.jobs.running.notebook_parameters import (
@@ -62,26 +62,26 @@ class Notebooks:
     ) -> NotebookResult:
         """See `NotebookRunner.run`."""
         notebook = await asyncio.to_thread(notebook.absolute)
-        tell = progress or _nobody
+        report = progress or _ignore
         runs = Path(guard.output_folder or notebook.parent)
         if guard.is_active:
             await asyncio.to_thread(_check, guard, notebook, inputs, output, runs)
         values = await asyncio.to_thread(self._values, notebook, parameters, offered or {})
-        cache = Cache(runs)
+        cache = NotebookCache(runs)
         key = await asyncio.to_thread(key_of, notebook, values, inputs, self._due_time)
         before = None if since is None else await asyncio.to_thread(cache.find, key, since)
         if before is not None and not guard.allows_path(before.output):
             before = None  # a sandboxed notebook can write to its cache
-        found = before or await self._execute(notebook, values, tell, guard, runs)
+        result = before or await self._execute(notebook, values, report, guard, runs)
         if before is None:
-            await asyncio.to_thread(cache.keep, key, found)
+            await asyncio.to_thread(cache.keep, key, result)
         if output is not None:
-            await asyncio.to_thread(_copy, found.output, output)
+            await asyncio.to_thread(_copy, result.output, output)
         if self._job is not None:
-            for name, value in found.results.items():
+            for name, value in result.results.items():
                 add_result(self._job, name, value)
         return NotebookResult(
-            output or found.output, found.results, found.duration_s, before is not None
+            output or result.output, result.results, result.duration_s, before is not None
         )
 
     def _values(
@@ -106,15 +106,15 @@ class Notebooks:
         self,
         notebook: Path,
         values: Mapping[str, Any],
-        tell: Callable[[str], None],
+        report: Callable[[str], None],
         guard: Guard,
         runs: Path,
-    ) -> Found:
+    ) -> CachedRun:
         slots = self._slots.setdefault(asyncio.get_running_loop(), asyncio.Semaphore(self._at_once))
         if slots.locked():
-            tell("queued")
+            report("queued")
         async with slots:
-            tell("starts")
+            report("starts")
             begun, trace = time.time(), current_trace()
             traced: dict[str, Any] = (
                 {"traceparent": trace.headers()["traceparent"]} if trace else {}
@@ -130,11 +130,11 @@ class Notebooks:
                 values,
                 run=secrets.token_hex(8),
                 folder=folder,
-                progress=lambda progress: tell(_shown(progress)),
+                progress=lambda progress: report(_shown(progress)),
                 **traced,
             )
             assert outcome.output is not None, "a notebook leaves its executed copy"
-            return Found(outcome.output, outcome.results, begun, time.time() - begun)
+            return CachedRun(outcome.output, outcome.results, begun, time.time() - begun)
 
 
 def _check(
@@ -147,7 +147,7 @@ def _check(
         guard.check_path(path, write=True)
 
 
-def _nobody(text: str) -> None:
+def _ignore(text: str) -> None:
     """Take what nobody wants to know."""
 
 

@@ -26,7 +26,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.run_record import read_record
 from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
 
-LOOK_S = 0.5
+POLL_S = 0.5
 """Polling interval for cancellation, because Dask does not interrupt a running task."""
 
 
@@ -90,7 +90,7 @@ async def _run(
 
     worker, key = get_worker(), get_worker().get_current_task()
 
-    def tell(progress: Progress) -> None:
+    def report(progress: Progress) -> None:
         worker.log_event(key, [progress.done, progress.of, progress.text])
 
     retry = {key: value for key, value in order.environment.items() if key == RETRY_VARIABLE}
@@ -101,7 +101,7 @@ async def _run(
             order.parameters,
             run=order.run,
             folder=folder,
-            progress=tell,
+            progress=report,
             resume=resume,
             kernel=order.kernel,
             traceparent=order.traceparent,
@@ -110,7 +110,7 @@ async def _run(
         )
     )
     while not running.done():
-        await asyncio.wait({running}, timeout=LOOK_S)
+        await asyncio.wait({running}, timeout=POLL_S)
         task = worker.state.tasks.get(key)
         if task is None or task.state not in ("executing", "long-running"):
             running.cancel()  # the server has canceled the task

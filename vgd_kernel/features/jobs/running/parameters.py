@@ -98,7 +98,7 @@ def _literal(text: str) -> Any:
 
 
 def in_types(
-    known: Mapping[str, Parameter], given: Mapping[str, Any], *, of: str, more: bool = False
+    known: Mapping[str, Parameter], arguments: Mapping[str, Any], *, of: str, more: bool = False
 ) -> dict[str, Any]:
     """Convert values to the types of their parameters; strings from forms are parsed.
 
@@ -108,7 +108,7 @@ def in_types(
         ParameterError: No such parameter, or a value of another type.
     """
     values: dict[str, Any] = {}
-    for name, value in given.items():
+    for name, value in arguments.items():
         parameter = known.get(name)
         if parameter is None and more:
             parameter = Parameter(name, None, "")

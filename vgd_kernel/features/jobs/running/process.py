@@ -7,26 +7,26 @@ import contextlib
 import json
 import os
 import threading
+from collections import defaultdict
 from collections.abc import Coroutine, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from vgd_kernel.features.jobs.model import Progress
-from vgd_kernel.features.jobs.running import Tell
+from vgd_kernel.features.jobs.running import OnProgress
+from vgd_kernel.features.jobs.running.active_run import ActiveRun
 from vgd_kernel.features.jobs.running.folder import LOG, last_line
-from vgd_kernel.features.jobs.running.going import Going
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.features.jobs.running.processes import Processes
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
-from vgd_kernel.system.process import Process, end_tree
+from vgd_kernel.system.process import PIPE, Process, end_tree, start
 from vgd_kernel.system.selector import wait_for_pipes
 
 EXIT_S = 2.0
 """Time after the grace period in which a process ends itself; then it is killed from outside."""
 
 
-MOST_LOG_BYTES = 10_000_000
+MAX_LOG_BYTES = 10_000_000
 """The log of a run is truncated at this size, over all of its tries."""
 
 TAIL_BYTES = 64_000
@@ -36,15 +36,103 @@ _PIPE_BYTES = 1 << 20
 """The most that a pipe holds on Linux."""
 
 
+MAX_LINE_BYTES = 256 * 1024 * 1024
+"""Maximum line of results; results are values to compare, not data sets."""
+
+IDLE_S = 60.0
+"""An unused prestarted process exits after this time, since it holds about 100 MB."""
+
+
+class Started(NamedTuple):
+    """A process that waits for its task.
+
+    Attributes:
+        process: The process.
+        output: Reading end of the pipe that is its standard error; whoever takes it closes it.
+    """
+
+    process: Process
+    output: int
+
+
+Starting = asyncio.Task[Started]
+
+
+class RunProcessPool:
+    """Starts the processes of runs, ahead of time if possible: imports take a second or more."""
+
+    def __init__(self, environment: Mapping[str, str]) -> None:
+        self._environment = environment
+        self._waiting: dict[tuple[str, ...], list[Starting]] = defaultdict(list)
+
+    async def take(self, command: Sequence[str]) -> Started:
+        """Return a process that waits for its task; the command starts one when none is ready."""
+        waiting = self._waiting[tuple(command)]
+        while waiting:
+            started = await waiting.pop(0)
+            if started.process.returncode is None:
+                return started
+            _end(started)
+        return await self._start(command)
+
+    def expect(self, command: Sequence[str], count: int) -> None:
+        """Prestart processes until ``count`` of them are waiting."""
+        waiting = self._waiting[tuple(command)]
+        loop = asyncio.get_running_loop()
+        while len(waiting) < count:
+            started = loop.create_task(self._start(command))
+            waiting.append(started)
+            loop.call_later(IDLE_S, _give_up, waiting, started)
+
+    async def close(self) -> None:
+        """Stop the waiting processes."""
+        started = [each for waiting in self._waiting.values() for each in waiting]
+        self._waiting.clear()
+        for each in await asyncio.gather(*started):
+            _end(each)
+            await each.process.wait()
+
+    async def _start(self, command: Sequence[str]) -> Started:
+        output, stderr = os.pipe()
+        try:
+            process = await start(
+                command,
+                stdin=PIPE,
+                stdout=PIPE,
+                stderr=stderr,
+                env=self._environment,
+                limit=MAX_LINE_BYTES,
+            )
+        except BaseException:
+            os.close(output)
+            raise
+        finally:
+            os.close(stderr)
+        return Started(process, output)
+
+
+def _give_up(waiting: list[Starting], started: Starting) -> None:
+    if started in waiting:
+        waiting.remove(started)
+        started.add_done_callback(lambda task: _end(task.result()))
+
+
+def _end(started: Started) -> None:
+    process, output = started
+    os.close(output)
+    assert process.stdin is not None, "tasks come by it"
+    process.stdin.close()  # it reads that there is no task, and has started nothing yet
+
+
 async def carry_out(
-    processes: Processes,
+    processes: RunProcessPool,
     command: Sequence[str],
     task: Mapping[str, Any],
     *,
     folder: Path,
     environment: Mapping[str, str],
-    progress: Tell,
-    going: Going,
+    progress: OnProgress,
+    going: ActiveRun,
 ) -> dict[str, Any]:
     """Run a task in a process and return the results. Cancellation stops the process first.
 
@@ -71,11 +159,11 @@ async def carry_out(
         own = {**environment, FOLDER_VARIABLE: str(folder)}
         process.stdin.write(json.dumps({**task, "environment": own}).encode() + b"\n")
         async for line in process.stdout:
-            told = json.loads(line)
-            if "done" in told:
-                progress(Progress(**told))
+            report = json.loads(line)
+            if "done" in report:
+                progress(Progress(**report))
             else:
-                answer = told
+                answer = report
                 going.answered()
         await process.wait()
     finally:
@@ -83,10 +171,10 @@ async def carry_out(
     if answer is None and going.reason:
         raise TargetError(going.reason)
     if answer is None:
-        said = await asyncio.to_thread(last_line, folder)
+        last_output = await asyncio.to_thread(last_line, folder)
         raise TargetError(
             f"The run of {target.name} ended unexpectedly with exit code {process.returncode}. "
-            f"Last output: {said or 'nothing'!r}. Code -9 usually means that the machine ran out "
+            f"Last output: {last_output or 'nothing'!r}. Code -9 usually means that the machine ran out "
             f"of memory. See the run's {LOG}."
         )
     if "error" in answer:
@@ -167,11 +255,11 @@ class RunLog:
         if self._is_truncated:
             self._tail = (self._tail + chunk)[-TAIL_BYTES:]
         elif chunk:
-            room = max(0, MOST_LOG_BYTES - self._append(b""))
+            room = max(0, MAX_LOG_BYTES - self._append(b""))
             self._append(chunk[:room])
             if len(chunk) > room:
                 self._is_truncated, self._tail = True, chunk[room:][-TAIL_BYTES:]
-                limit = f"{MOST_LOG_BYTES / 1e6:g} MB"
+                limit = f"{MAX_LOG_BYTES / 1e6:g} MB"
                 self._append(f"\n[vgd: log truncated at its limit of {limit}.]\n".encode())
         return bool(chunk)
 

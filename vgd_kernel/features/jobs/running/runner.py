@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.features.jobs.running import Outcome, Tell
+from vgd_kernel.features.jobs.running import OnProgress, Outcome
+from vgd_kernel.features.jobs.running.active_run import ActiveRun
 from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
 from vgd_kernel.features.jobs.running.environments import JobEnvironment
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
@@ -22,13 +23,11 @@ from vgd_kernel.features.jobs.running.folder import (
     RETRY_VARIABLE,
     files_of,
 )
-from vgd_kernel.features.jobs.running.going import Going
 from vgd_kernel.features.jobs.running.kernels import kernel_of
 from vgd_kernel.features.jobs.running.node_types import text_for_worker
 from vgd_kernel.features.jobs.running.orders import BUNDLE_PATH, Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.features.jobs.running.process import carry_out
-from vgd_kernel.features.jobs.running.processes import Processes
+from vgd_kernel.features.jobs.running.process import RunProcessPool, carry_out
 from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.targets import FLOW, kind_of, typed_values
 from vgd_kernel.features.jobs.settings import KERNEL_START_S
@@ -73,10 +72,10 @@ class Runner:
     ) -> None:
         """Start flows with ``flow_command``; without a ``cluster``, placements are ignored."""
         self._flow_command = flow_command
-        self._processes = Processes(environment)
+        self._processes = RunProcessPool(environment)
         self._environment = environment
         self._cluster = cluster
-        self.on_going: Callable[[Going], None] = lambda going: None
+        self.on_start: Callable[[ActiveRun], None] = lambda active: None
         self.give: Callable[[list[Entry]], list[Entry]] = list
         self.cache: Cache | None = None
         self._kernel_start_s = int(environment.get(KERNEL_START_VARIABLE) or KERNEL_START_S)
@@ -88,7 +87,7 @@ class Runner:
         *,
         run: str,
         folder: Path,
-        progress: Tell,
+        progress: OnProgress,
         placement: Placement | None = None,
         resume: str | None = None,
         kernel: str = "",
@@ -117,8 +116,8 @@ class Runner:
         if traceparent:
             prepared.environment[TRACE_VARIABLE] = traceparent
         outcome, error = Outcome(), "The run was canceled."
-        going = Going(run)
-        self.on_going(going)
+        active = ActiveRun(run)
+        self.on_start(active)
         try:
             if self._cluster is not None and placement is not None and placement.names_a_worker:
                 order = await asyncio.to_thread(
@@ -133,7 +132,7 @@ class Runner:
             else:
                 if own is not None:
                     prepared.task["bundle"] = await own.build_here()
-                results = await self._here(prepared, progress, going)
+                results = await self._here(prepared, progress, active)
             files = await asyncio.to_thread(files_of, prepared.folder)
             others = [file for file in files if file != prepared.output]
             outcome, error = Outcome(prepared.output, results, others), ""
@@ -141,13 +140,15 @@ class Runner:
             error = str(failure)
             raise
         finally:
-            going.ended_s = time.monotonic()
+            active.ended_s = time.monotonic()
             took_s = round(time.time() - prepared.record["started"], 3)
             ended = {"duration_s": took_s, "error": error, "results": outcome.results}
             write_record(prepared.folder, prepared.record | ended)
         return outcome
 
-    async def _here(self, prepared: _Prepared, progress: Tell, going: Going) -> dict[str, Any]:
+    async def _here(
+        self, prepared: _Prepared, progress: OnProgress, active: ActiveRun
+    ) -> dict[str, Any]:
         environment = {**self._environment, **prepared.environment}
         task = {
             **prepared.task,
@@ -161,7 +162,7 @@ class Runner:
             folder=prepared.folder,
             environment=prepared.environment,
             progress=progress,
-            going=going,
+            going=active,
         )
 
     def expect(self, targets: Sequence[Path]) -> None:

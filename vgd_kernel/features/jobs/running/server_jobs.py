@@ -16,7 +16,7 @@ from vgd_kernel.services.run_record import FOLDER_VARIABLE, read_record
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
 
-LOOK_S = 1.0
+POLL_S = 1.0
 """Polling interval for a run's progress."""
 
 
@@ -52,19 +52,19 @@ class ServerJobs:
         offered: Mapping[str, Any],
         progress: Callable[[str], None] | None,
     ) -> NotebookResult:
-        found = await asyncio.to_thread(client.find_job, job)
-        id, name = found["id"], found["name"]
-        form = await asyncio.to_thread(client.job_form, found["target"])
-        wanted = offered
+        status = await asyncio.to_thread(client.find_job, job)
+        id, name = status["id"], status["name"]
+        form = await asyncio.to_thread(client.job_form, status["target"])
+        accepted = offered
         if form["parameters"] is not None:
             known = {each["name"] for each in form["parameters"]}
-            wanted = {name: value for name, value in offered.items() if name in known}
+            accepted = {name: value for name, value in offered.items() if name in known}
         trace = current_trace()
         traceparent = trace.headers()["traceparent"] if trace else ""
         run = await asyncio.to_thread(
             client.run_job,
             id,
-            {**wanted, **parameters},
+            {**accepted, **parameters},
             within=self._within,
             traceparent=traceparent,
         )
@@ -73,7 +73,7 @@ class ServerJobs:
                 if progress is not None:
                     far = run["progress"]
                     progress(far["text"] if far and far["text"] else run["state"])
-                run = await asyncio.to_thread(client.wait_run, id, run["id"], timeout_s=LOOK_S)
+                run = await asyncio.to_thread(client.wait_run, id, run["id"], timeout_s=POLL_S)
         except asyncio.CancelledError:
             await asyncio.to_thread(client.cancel_run, id, run["id"])
             raise

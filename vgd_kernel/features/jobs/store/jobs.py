@@ -31,7 +31,7 @@ class DueJob:
 
 
 @dataclass(frozen=True, slots=True)
-class Turn:
+class DueUpdate:
     """The update to store when a job is due.
 
     Attributes:
@@ -132,7 +132,7 @@ class JobTable:
         )
         return bool(rows[0][0])
 
-    def take(self, turns: Iterable[Turn]) -> list[JobRun]:
+    def take(self, turns: Iterable[DueUpdate]) -> list[JobRun]:
         """Store updates and return their runs; skip jobs whose due time changed meanwhile."""
         taken: list[JobRun] = []
         with self._database.transaction() as connection:

@@ -97,17 +97,17 @@ class RunTable:
 
     def last_of(self, job: str) -> JobRun | None:
         """Return the newest run of a job, None when there is none."""
-        found = self._read("WHERE job = ? ORDER BY scheduled DESC, rowid DESC LIMIT 1", job)
-        return found[0] if found else None
+        runs = self._read("WHERE job = ? ORDER BY scheduled DESC, rowid DESC LIMIT 1", job)
+        return runs[0] if runs else None
 
     def last_end(self, job: str) -> JobRun | None:
         """Return the newest run of a job that succeeded or failed, None when none has."""
-        found = self._read(
+        runs = self._read(
             "WHERE job = ? AND state IN ('succeeded', 'failed') "
             "ORDER BY scheduled DESC, rowid DESC LIMIT 1",
             job,
         )
-        return found[0] if found else None
+        return runs[0] if runs else None
 
     def unfinished(self) -> list[tuple[JobRun, float]]:
         """Return the runs that have not ended, each with the moment from which it may start."""

@@ -11,8 +11,7 @@ from typing import Any
 from urllib.parse import quote, unquote
 
 from vgd_kernel.features.jobs.apprise_urls import MAX_CHARACTERS, Destination, is_apprise_receiver
-from vgd_kernel.features.jobs.mail import Attachment, Mail, Rejection
-from vgd_kernel.features.jobs.mail_route import send_mail
+from vgd_kernel.features.jobs.mail import Attachment, Mail, Rejection, send_by_smtp
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import PeerError, VgdError
 
@@ -29,7 +28,7 @@ logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Letter:
+class Notification:
     """A notification that is ready to send.
 
     Attributes:
@@ -54,7 +53,7 @@ class Letter:
     attachments: Sequence[Attachment] = ()
 
 
-class Courier:
+class NotificationSender:
     """Delivers notifications, with retries.
 
     Attributes:
@@ -70,61 +69,71 @@ class Courier:
         self.resolve: Callable[[str], str] = str
 
     async def deliver(
-        self, letter: Letter, failed: Callable[[str], Awaitable[None] | None] | None = None
+        self,
+        notification: Notification,
+        failed: Callable[[str], Awaitable[None] | None] | None = None,
     ) -> bool:
         """Deliver a notification, and return whether every recipient got it.
 
         An email is retried only for the recipients that were refused temporarily. After each
         incomplete attempt, ``failed`` gets the remaining problems.
         """
-        to, final, reason = letter.shown_to or letter.to, [], ""
+        to, final, reason = notification.shown_to or notification.to, [], ""
         for wait_s in self._waits_s:
             await asyncio.sleep(wait_s)
             try:
-                rejections = await self._try(letter)
+                rejections = await self._try(notification)
             except VgdError as error:
                 temporary = [str(error)]
             else:
                 final += [str(each) for each in rejections if not each.is_temporary]
                 temporary = [str(each) for each in rejections if each.is_temporary]
                 rest = ",".join(each.address for each in rejections if each.is_temporary)
-                letter = replace(letter, to=f"mailto:{quote(rest)}")
+                notification = replace(notification, to=f"mailto:{quote(rest)}")
             if not (reason := "; ".join([*final, *temporary])):
                 return True
             if failed is not None and (pending := failed(reason)) is not None:
                 await pending
             if not temporary:
                 break
-        logger.error("%s, and %s was not notified: %s", letter.subject, to, reason)
+        logger.error("%s, and %s was not notified: %s", notification.subject, to, reason)
         return False
 
-    async def _try(self, letter: Letter) -> list[Rejection]:
-        kind, _, rest = letter.to.partition(":")
+    async def _try(self, notification: Notification) -> list[Rejection]:
+        kind, _, rest = notification.to.partition(":")
         match kind:
-            case _ if is_apprise_receiver(letter.to):
-                await asyncio.to_thread(self._notify, letter)
+            case _ if is_apprise_receiver(notification.to):
+                await asyncio.to_thread(self._notify, notification)
             case "log":
-                lines = [line.rstrip(".") for line in letter.text.splitlines() if line]
-                logger.log(letter.level, "%s", "; ".join(lines))
+                lines = [line.rstrip(".") for line in notification.text.splitlines() if line]
+                logger.log(notification.level, "%s", "; ".join(lines))
             case "flow":
                 name, _, node = rest.partition("/")
-                await self._send(name, node, {"topic": letter.topic, "payload": letter.body})
+                await self._send(
+                    name, node, {"topic": notification.topic, "payload": notification.body}
+                )
             case "mailto":
-                mail = Mail(unquote(rest), letter.subject, letter.text, letter.attachments)
+                mail = Mail(
+                    unquote(rest), notification.subject, notification.text, notification.attachments
+                )
                 return await asyncio.to_thread(send_mail, self._settings, mail)
             case "slack":  # unescaped, a node named <!channel> would call everybody
-                await _post(rest, {"text": html.escape(letter.text, quote=False)}, letter.shown_to)
+                await _post(
+                    rest,
+                    {"text": html.escape(notification.text, quote=False)},
+                    notification.shown_to,
+                )
             case _:
-                url = await asyncio.to_thread(self.resolve, letter.to)
-                await _post(url, letter.body, letter.shown_to or letter.to)
+                url = await asyncio.to_thread(self.resolve, notification.to)
+                await _post(url, notification.body, notification.shown_to or notification.to)
         return []
 
-    def _notify(self, letter: Letter) -> None:
-        destination = Destination(self.resolve(letter.to))
+    def _notify(self, notification: Notification) -> None:
+        destination = Destination(self.resolve(notification.to))
         if self._settings.space_name:
             destination.refuse_email()
-        level = "failure" if letter.level >= logging.ERROR else "info"
-        destination.send(letter.subject, letter.text[:MAX_CHARACTERS], level)
+        level = "failure" if notification.level >= logging.ERROR else "info"
+        destination.send(notification.subject, notification.text[:MAX_CHARACTERS], level)
 
 
 async def _post(url: str, body: dict[str, Any], shown_url: str) -> None:
@@ -133,14 +142,28 @@ async def _post(url: str, body: dict[str, Any], shown_url: str) -> None:
 
     try:
         async with httpx.AsyncClient(timeout=TIMEOUT_S) as client:
-            answer = await client.post(url, json=body)
+            response = await client.post(url, json=body)
     except (httpx.HTTPError, httpx.InvalidURL) as error:
-        seen = str(error) or type(error).__name__
+        reason = str(error) or type(error).__name__
     else:
-        if answer.is_success:
+        if response.is_success:
             return
-        seen = f"status {answer.status_code}"
+        reason = f"status {response.status_code}"
     raise PeerError(
-        f"{shown_url or url} did not accept the notification: {seen}. Check the URL and that "
+        f"{shown_url or url} did not accept the notification: {reason}. Check the URL and that "
         "server's log."
     )
+
+
+def send_mail(settings: ScheduleSettings, mail: Mail) -> list[Rejection]:
+    """Send an email, and return the recipients that were refused; the others have it. Blocks.
+
+    Raises:
+        VgdError: No recipient got it.
+    """
+    if settings.mail_relay is None:
+        return send_by_smtp(settings, mail)
+    from vgd_kernel.services.relay import ask_relay  # brings an HTTP client
+
+    answer = ask_relay(settings.mail_relay.get_secret_value(), mail.to_json())
+    return [Rejection(**each) for each in answer["rejections"]]

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
 
 
-LOOK_S = 0.5
+POLL_S = 0.5
 """Polling interval for progress."""
 
 
@@ -22,11 +22,11 @@ def watch_run(client: Client, job: str, run: str, *, timeout_s: float) -> dict[s
     with Progress("run", unit="steps") as show:
         while True:
             left_s = max(0.0, deadline - time.monotonic())
-            found = client.wait_run(job, run, timeout_s=min(LOOK_S, left_s))
-            if found["state"] in ENDED or left_s == 0:
-                return found
-            told = found["progress"] or {"done": 0, "of": None, "text": found["state"]}
-            show(told["done"], of=told["of"], text=told["text"])
+            status = client.wait_run(job, run, timeout_s=min(POLL_S, left_s))
+            if status["state"] in ENDED or left_s == 0:
+                return status
+            progress = status["progress"] or {"done": 0, "of": None, "text": status["state"]}
+            show(progress["done"], of=progress["of"], text=progress["text"])
 
 
 def watch_backfill(client: Client, status: dict[str, Any]) -> dict[str, Any]:
@@ -35,6 +35,6 @@ def watch_backfill(client: Client, status: dict[str, Any]) -> dict[str, Any]:
         while status["state"] == "running":
             failed = status["counts"].get("failed")
             show(status["done"], of=status["total"], text=f"{failed} failed" if failed else "")
-            time.sleep(LOOK_S)
+            time.sleep(POLL_S)
             status = client.backfill_status(status["job"], status["id"])
     return status

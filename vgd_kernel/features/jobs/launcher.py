@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.approvals import Approvals
-from vgd_kernel.features.jobs.checks import Checks
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun, Progress, TimeTrigger
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
@@ -24,16 +23,17 @@ from vgd_kernel.features.jobs.running.results import notebook_results, read_resu
 from vgd_kernel.features.jobs.running.targets import kind_of, read_parameters
 from vgd_kernel.features.jobs.running.written import WRITTEN
 from vgd_kernel.features.jobs.timetable import due_text
+from vgd_kernel.features.jobs.validation import JobValidator
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 
-MOST_LOG_BYTES = 1024 * 1024
+MAX_LOG_BYTES = 1024 * 1024
 """Limit on the part of a log in one response."""
 
 logger = logging.getLogger(__name__)
 
 
-class Calls:
+class RunLauncher:
     """Passes runs to the `JobRunner`, and tracks their progress, logs and files.
 
     Attributes:
@@ -41,7 +41,7 @@ class Calls:
         progress: The last reported progress of each active run, by run id.
     """
 
-    def __init__(self, runner: JobRunner, checks: Checks, approvals: Approvals) -> None:
+    def __init__(self, runner: JobRunner, checks: JobValidator, approvals: Approvals) -> None:
         self._runner = runner
         self._checks = checks
         self.variables: Callable[[str], Mapping[str, str]] = lambda id: {}
@@ -123,7 +123,7 @@ class Calls:
         is_flow = kind_of(target) == "flow"
         variables = await asyncio.to_thread(self.variables, job.id) if is_flow else {}
         options = {"kernel": job.kernel, "traceparent": run.traceparent, "source": source}
-        given: dict[str, Any] = {name: value for name, value in options.items() if value}
+        arguments: dict[str, Any] = {name: value for name, value in options.items() if value}
         if source is not None:
             await asyncio.to_thread(_log_approved, self._checks.root / run.folder, job)
         if isinstance(job.trigger, FileTrigger):
@@ -144,7 +144,7 @@ class Calls:
                         DUE_TIME_VARIABLE: run.due_time,
                         DUE_PARAMETER_VARIABLE: run.due_parameter,
                     },
-                    **given,
+                    **arguments,
                 )
         except TimeoutError:
             if not limit.expired():
@@ -156,8 +156,8 @@ class Calls:
         finally:
             self.progress.pop(run.id, None)
         return {
-            "output": "" if outcome.output is None else self._text(outcome.output),
-            "files": tuple(self._text(file) for file in outcome.files),
+            "output": "" if outcome.output is None else self._relative(outcome.output),
+            "files": tuple(self._relative(file) for file in outcome.files),
             "results": outcome.results,
         }
 
@@ -172,8 +172,8 @@ class Calls:
             with contextlib.suppress(TargetError):  # the run stopped while saving it
                 results = notebook_results(read_notebook(copy))
         return {
-            "output": self._text(copy) if copy.is_file() else "",
-            "files": tuple(self._text(file) for file in files_of(folder) if file != copy),
+            "output": self._relative(copy) if copy.is_file() else "",
+            "files": tuple(self._relative(file) for file in files_of(folder) if file != copy),
             "results": results,
         }
 
@@ -182,11 +182,11 @@ class Calls:
         try:
             with (self._checks.root / run.folder / LOG).open("rb") as file:
                 file.seek(after)
-                part = file.read(MOST_LOG_BYTES)
+                part = file.read(MAX_LOG_BYTES)
         except OSError:  # it has not begun, or its folder is gone
             return "", after
-        whole = part[: part.rfind(b"\n") + 1] or part  # a character may be cut in the last line
-        return whole.decode(errors="replace"), after + len(whole)
+        lines = part[: part.rfind(b"\n") + 1] or part  # a character may be cut in the last line
+        return lines.decode(errors="replace"), after + len(lines)
 
     def remove(self, dropped: Iterable[JobRun]) -> None:
         """Delete the files of expired runs."""
@@ -197,7 +197,7 @@ class Calls:
         """The server's folder, resolved."""
         return self._checks.root
 
-    def _text(self, path: Path) -> str:
+    def _relative(self, path: Path) -> str:
         below = path.is_relative_to(self._checks.root)
         return (path.relative_to(self._checks.root) if below else path).as_posix()
 

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class Waiting:
+class QueuedRun:
     """A queued run.
 
     Attributes:
@@ -36,7 +36,7 @@ class Waiting:
     is_backfill: bool = False
 
 
-class Line:
+class RunQueue:
     """Holds queued runs and counts active ones.
 
     Attributes:
@@ -47,25 +47,25 @@ class Line:
     def __init__(self, at_once: int) -> None:
         self.at_once = at_once
         self.most_of: Mapping[str, int] = {}
-        self._waiting: dict[str, Waiting] = {}
-        self._later: list[tuple[float, int, Waiting]] = []
-        self._came = 0
+        self._waiting: dict[str, QueuedRun] = {}
+        self._later: list[tuple[float, int, QueuedRun]] = []
+        self._sequence = 0
         self._running: Counter[str] = Counter()
         self._of_job: Counter[str] = Counter()
-        self._backlog: dict[str, dict[str, Waiting]] = {}
+        self._backlog: dict[str, dict[str, QueuedRun]] = {}
         self._admitted: Counter[str] = Counter()
 
-    def add(self, waiting: Waiting, *, ready: float, now: float) -> None:
+    def add(self, waiting: QueuedRun, *, ready: float, now: float) -> None:
         """Queue a run that may start at the time ``ready``."""
         if not waiting.is_backfill:
             self._of_job[waiting.job] += 1
         if ready <= now:
             self._enter(waiting)
         else:
-            self._came += 1
-            heapq.heappush(self._later, (ready, self._came, waiting))
+            self._sequence += 1
+            heapq.heappush(self._later, (ready, self._sequence, waiting))
 
-    def _enter(self, waiting: Waiting) -> None:
+    def _enter(self, waiting: QueuedRun) -> None:
         queue = self._backlog.setdefault(waiting.job, {}) if waiting.is_backfill else self._waiting
         queue[waiting.run] = waiting
 
@@ -78,7 +78,7 @@ class Line:
             if not backlog:
                 del self._backlog[job]
 
-    def next(self, now: float) -> Waiting | None:
+    def next(self, now: float) -> QueuedRun | None:
         """Remove and return a run that may start now, if any."""
         while self._later and self._later[0][0] <= now:
             _, _, waiting = heapq.heappop(self._later)
@@ -97,13 +97,13 @@ class Line:
 
     def ended(self, job: str, *, is_backfill: bool = False) -> None:
         """Record that a run which `next` returned has ended."""
-        _less(self._running, job)
-        _less(self._admitted if is_backfill else self._of_job, job)
+        _decrement(self._running, job)
+        _decrement(self._admitted if is_backfill else self._of_job, job)
 
     def leave(self, run: str) -> bool:
         """Remove a queued run; return False if it is not queued."""
         if waiting := self._waiting.pop(run, None):
-            _less(self._admitted if waiting.is_backfill else self._of_job, waiting.job)
+            _decrement(self._admitted if waiting.is_backfill else self._of_job, waiting.job)
             return True
         if any(backlog.pop(run, None) for backlog in self._backlog.values()):
             return True
@@ -113,10 +113,10 @@ class Line:
         self._later.remove(later)
         heapq.heapify(self._later)
         if not later[2].is_backfill:
-            _less(self._of_job, later[2].job)
+            _decrement(self._of_job, later[2].job)
         return True
 
-    def ready(self) -> list[Waiting]:
+    def ready(self) -> list[QueuedRun]:
         """Return the runs that wait only for a free slot."""
         return list(self._waiting.values())
 
@@ -133,7 +133,7 @@ class Line:
         self._later = [(ready - seconds, came, each) for ready, came, each in self._later]
 
 
-def _less(counter: Counter[str], key: str) -> None:
+def _decrement(counter: Counter[str], key: str) -> None:
     counter[key] -= 1
     assert counter[key] >= 0, "only what was counted ends"
     if not counter[key]:

@@ -28,17 +28,17 @@ from vgd_kernel.features.jobs.file_events import FileEvents, Place, place_of
 from vgd_kernel.features.jobs.model import FileTrigger, Job
 from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.features.jobs.running.written import written_in
-from vgd_kernel.features.jobs.store.job_files import JobFileTable, Marks
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.features.jobs.store.triggers import JobFileTable, Marks
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import cancel_and_wait
 
-LARGEST_SHARE = 0.1
+MAX_SHARE = 0.1
 """Maximum share of time spent scanning: 50,000 files are scanned every few seconds. Only the second
 scan of files that have just changed comes sooner."""
 
-NEWS_SHARE = 0.5
+CHANGED_SHARE = 0.5
 """The share after a change notification."""
 
 QUIET_SHARE = 0.005
@@ -68,7 +68,7 @@ def look(root: Path, pattern: str) -> Marks:
 
     Run folders are skipped unless the pattern names them, so that a job does not trigger itself.
     """
-    found: dict[str, tuple[int, int]] = {}
+    marks: dict[str, tuple[int, int]] = {}
     own = RUNS in Path(pattern).parts
     cut = len(root.as_posix().rstrip("/")) + 1
     for path in root.glob(pattern):
@@ -78,12 +78,12 @@ def look(root: Path, pattern: str) -> Marks:
         with contextlib.suppress(OSError):  # it went away meanwhile
             facts = path.stat()
             if stat.S_ISREG(facts.st_mode):
-                found[below] = (facts.st_mtime_ns, facts.st_size)
-    return found
+                marks[below] = (facts.st_mtime_ns, facts.st_size)
+    return marks
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class Scan:
     """The timing of one scan of a job's files.
 
     Attributes:
@@ -98,7 +98,7 @@ class Look:
 
 
 def pause_s(
-    last: Look, all_took_s: float, *, look_s: float, news: bool = False, quiet: bool = False
+    last: Scan, all_took_s: float, *, look_s: float, news: bool = False, quiet: bool = False
 ) -> float:
     """Return the delay before the next scan of a job's files.
 
@@ -113,22 +113,22 @@ def pause_s(
         return max(look_s, all_took_s)
     if quiet:
         return max(look_s, QUIET_S, all_took_s / QUIET_SHARE)
-    return max(look_s, all_took_s / (NEWS_SHARE if news else LARGEST_SHARE))
+    return max(look_s, all_took_s / (CHANGED_SHARE if news else MAX_SHARE))
 
 
-class Files:
+class FileTriggers:
     """Scans the files of all jobs with a file trigger, at least ``look_s`` apart."""
 
     def __init__(self, root: Path, store: Store, execution: Execution, look_s: float) -> None:
         self._root = root
         self._store = store
         self._execution = execution
-        self._look_s = look_s
+        self._interval_s = look_s
         self._wake = asyncio.Event()
         self._jobs_changed = True
         self._events = FileEvents(self._wake.set)
         self._before: dict[str, Marks] = {}
-        self._looks: dict[str, Look] = {}
+        self._scans: dict[str, Scan] = {}
         self._doubtful = defaultdict[str, deque[tuple[str, set[str]]]](
             lambda: deque(maxlen=LAST_RUNS)
         )
@@ -160,36 +160,36 @@ class Files:
                 self._jobs_changed = False
                 known, jobs = jobs, await asyncio.to_thread(self._store[JobTable].of_kind, "file")
                 same = {job.id for job in jobs if job in known}
-                self._looks = {id: look for id, look in self._looks.items() if id in same}
+                self._scans = {id: look for id, look in self._scans.items() if id in same}
                 self._before = {job.id: self._before.get(job.id, {}) for job in jobs}
             now = time.monotonic()
-            due = [job for job in jobs if self._next_look(job) <= now]
+            due = [job for job in jobs if self._next_scan(job) <= now]
             if due or not jobs:
                 self._events.follow(await asyncio.to_thread(self._places, jobs))
             for job in due:
                 began, seen = time.monotonic(), self._before[job.id]
-                self._events.look_begins(job.id)
+                self._events.start_scan(job.id)
                 try:
-                    await self._look(job)
+                    await self._scan(job)
                 except ClosingError:
                     return
                 except Exception:  # boundary: the other jobs continue
                     logger.exception("Cannot check the files of job %s", job.name)
                 ended = time.monotonic()
-                self._looks[job.id] = Look(ended, ended - began, self._before[job.id] == seen)
-            upcoming = min(map(self._next_look, jobs), default=None)
+                self._scans[job.id] = Scan(ended, ended - began, self._before[job.id] == seen)
+            upcoming = min(map(self._next_scan, jobs), default=None)
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(upcoming and upcoming - time.monotonic()):
                     await self._wake.wait()
 
-    def _next_look(self, job: Job) -> float:
+    def _next_scan(self, job: Job) -> float:
         """Return the time of a job's next scan, in monotonic seconds."""
-        last = self._looks.get(job.id)
+        last = self._scans.get(job.id)
         if last is None:
             return 0.0
-        all_took_s = sum(look.took_s for look in self._looks.values())
-        news, quiet = self._events.has_news(job.id), self._events.is_quiet(job.id)
-        pause = pause_s(last, all_took_s, look_s=self._look_s, news=news, quiet=quiet)
+        all_took_s = sum(look.took_s for look in self._scans.values())
+        news, quiet = self._events.has_changes(job.id), self._events.is_quiet(job.id)
+        pause = pause_s(last, all_took_s, look_s=self._interval_s, news=news, quiet=quiet)
         return last.ended + pause
 
     def _places(self, jobs: Iterable[Job]) -> dict[str, Place]:
@@ -200,7 +200,7 @@ class Files:
                 places[job.id] = place_of(self._root, job.trigger.path)
         return places
 
-    async def _look(self, job: Job) -> None:
+    async def _scan(self, job: Job) -> None:
         trigger = job.trigger
         assert isinstance(trigger, FileTrigger), "only these are asked for"
         now = await asyncio.to_thread(look, self._root, trigger.path)

@@ -10,9 +10,8 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from vgd_kernel.features.jobs.apprise_urls import Destination, is_apprise_receiver
+from vgd_kernel.features.jobs.apprise_urls import PREFIX, Destination, is_apprise_receiver
 from vgd_kernel.features.jobs.errors import FieldError
-from vgd_kernel.features.jobs.job_secrets import stored_notify, stored_parameters
 from vgd_kernel.features.jobs.model import (
     CronTrigger,
     EventTrigger,
@@ -27,7 +26,7 @@ from vgd_kernel.features.jobs.model import (
 )
 from vgd_kernel.features.jobs.running.cache import dates_files, reads_due_time
 from vgd_kernel.features.jobs.running.due_time import due_value
-from vgd_kernel.features.jobs.running.flow_parameters import read_flow
+from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow, secret_parameters
 from vgd_kernel.features.jobs.running.kernels import check_kernel, kernel_of
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import ParameterError, TargetError
@@ -71,8 +70,8 @@ def read_job(data: Mapping[str, Any]) -> Job:
     try:
         return Job.model_validate(data)
     except ValidationError as error:
-        found = error.errors(include_url=False, include_context=False)
-        raise FieldError(*(_problem(dict(item)) for item in found)) from None
+        problems = error.errors(include_url=False, include_context=False)
+        raise FieldError(*(_problem(dict(item)) for item in problems)) from None
 
 
 def _problem(item: dict[str, Any]) -> tuple[str, str]:
@@ -97,7 +96,7 @@ def in_its_zone(fields: Mapping[str, Any], before: Job) -> Mapping[str, Any]:
     return fields
 
 
-class Checks:
+class JobValidator:
     """Validates jobs against the server's root folder, outside of which nothing runs."""
 
     def __init__(self, root: Path, secrets: SecretStore | None = None) -> None:
@@ -432,3 +431,44 @@ def _value(job: Job, field: str) -> Any:
     if part == "parameters":  # it is the pair that conflicts
         return job.parameters.get(name), getattr(job.trigger, "parameter", "")
     return getattr(getattr(job, part), name, None) if name else getattr(job, part)
+
+
+# Jobs and runs hold references in place of the secrets in flow parameters and webhook URLs.
+#
+# A notebook's parameters are unchanged, because they are written into its executed copy.
+
+
+def stored_parameters(
+    store: SecretStore, target: Path, values: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the values of parameters with references in place of secrets.
+
+    Raises:
+        TargetError: The flow cannot be read.
+        PlatformError: The secrets cannot be stored.
+    """
+    texts = {k: v for k, v in values.items() if isinstance(v, str) and k not in STARTING}
+    if not texts or kind_of(target) != "flow":
+        return dict(values)
+    declared = secret_parameters(read_flow(target).entries())
+    return dict(values) | store.take_in(
+        target,
+        lambda intake: {
+            k: intake.parameter(k, v, is_secret=k in declared) for k, v in texts.items()
+        },
+    )
+
+
+def stored_notify(store: SecretStore, notify: Notify) -> Notify:
+    """Return a notification with a reference in place of the password or key in its URL.
+
+    All of an Apprise URL after its scheme is secret.
+    """
+    if is_apprise_receiver(notify.to) and not references_in(notify.to):
+        scheme, _, rest = notify.to.strip().partition("://")
+        reference = store.take_in("notifications", lambda intake: intake.reference("to", rest))
+        return notify.model_copy(
+            update={"to": f"{PREFIX * (scheme == 'https')}{scheme}://{reference}"}
+        )
+    moved = store.take_in("notifications", lambda intake: intake.fields({"to": notify.to}, ""))
+    return notify.model_copy(update=moved)

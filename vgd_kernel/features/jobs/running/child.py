@@ -22,7 +22,7 @@ from vgd_kernel.system.process import BROKEN_PIPE, descendants, end_children, ki
 from vgd_kernel.system.selector import wait_for_end_of_input
 
 
-class Reports:
+class ParentChannel:
     """Writes lines of JSON to the parent process.
 
     Attributes:
@@ -69,25 +69,25 @@ class Reports:
 
     def progress(self, done: int, of: int, text: str) -> None:
         """Report progress; see `vgd_kernel.features.jobs.model.Progress`."""
-        self._tell({"done": done, "of": of, "text": redact(text)})
+        self._write({"done": done, "of": of, "text": redact(text)})
 
     def end(self, answer: dict[str, Any]) -> None:
         """Report the outcome: ``{"results": …}`` or ``{"error": TEXT}``."""
-        self._tell(answer)
+        self._write(answer)
 
-    def _tell(self, line: dict[str, Any]) -> None:
+    def _write(self, line: dict[str, Any]) -> None:
         with contextlib.suppress(BROKEN_PIPE):  # the parent is gone, and the run is stopping
             self._lines.write(json.dumps(line, default=repr) + "\n")
             self._lines.flush()
 
 
-def serve(carry_out: Callable[[dict[str, Any], Reports], dict[str, Any]]) -> None:
+def serve(carry_out: Callable[[dict[str, Any], ParentChannel], dict[str, Any]]) -> None:
     """Read this process's task, call ``carry_out``, and report the results that it returns.
 
     A `VgdError` becomes the run's error. Any other exception is logged and ends the process.
     """
     print_no_secrets()
-    reports = Reports()
+    reports = ParentChannel()
     line = sys.stdin.readline()
     if not line:
         return  # the process was started for a run that did not come

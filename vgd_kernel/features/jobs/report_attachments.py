@@ -7,15 +7,15 @@ from collections.abc import Callable, Collection
 from functools import partial
 from pathlib import Path
 
-from vgd_kernel.features.jobs.mail import MOST_BYTES, Attachment
-from vgd_kernel.features.jobs.model import Enclosure
+from vgd_kernel.features.jobs.mail import MAX_BYTES, Attachment
+from vgd_kernel.features.jobs.model import AttachmentKind
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.live_files import open_content
 
 
-def enclose(
-    report: RunReport, name: str, kinds: Collection[Enclosure]
+def attach_report(
+    report: RunReport, name: str, kinds: Collection[AttachmentKind]
 ) -> tuple[list[Attachment], list[str]]:
     """Return the attachments, and a sentence for each one that is omitted. Blocks.
 
@@ -31,8 +31,8 @@ def enclose(
         except (VgdError, OSError) as error:
             remarks.append(f"{file} is not attached: {error}")
             return False
-        if len(content) + sum(len(each.content) for each in attachments) > MOST_BYTES:
-            limit = f"{MOST_BYTES / 1e6:g} MB"
+        if len(content) + sum(len(each.content) for each in attachments) > MAX_BYTES:
+            limit = f"{MAX_BYTES / 1e6:g} MB"
             remarks.append(
                 f"{file} is not attached: an email's attachments are limited to {limit} in total."
             )
@@ -45,14 +45,14 @@ def enclose(
     if "html" in kinds or lacks_pdf:
         add(f"{stem}.html", report.page)
         for file, path in list(report.pages().items())[1:]:
-            add(file.replace("/", "-"), partial(_beginning, path))
+            add(file.replace("/", "-"), partial(_read_limited, path))
     if "tables" in kinds:
         tables = report.tables()
         remarks += (
             [] if tables else ["No tables are attached: the run did not write any to its folder."]
         )
         for file, path in tables.items():
-            add(file.replace("/", "-"), partial(_beginning, path))
+            add(file.replace("/", "-"), partial(_read_limited, path))
     return attachments, remarks
 
 
@@ -65,7 +65,7 @@ def file_stem(name: str) -> str:
     return " ".join(re.sub(r"[^\w.()+-]", " ", name).split())[:100] or "report"
 
 
-def _beginning(path: Path) -> bytes:
+def _read_limited(path: Path) -> bytes:
     """Read a file, up to one byte more than the size limit."""
     with open_content(path) as file:
-        return file.read(MOST_BYTES + 1)
+        return file.read(MAX_BYTES + 1)

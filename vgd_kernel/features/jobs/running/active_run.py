@@ -10,7 +10,7 @@ from vgd_kernel.system.process import end_tree
 
 
 @dataclass(slots=True, eq=False)
-class Going:
+class ActiveRun:
     """One attempt of a run.
 
     Attributes:
