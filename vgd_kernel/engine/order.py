@@ -1,33 +1,31 @@
-"""In which order messages are handled: as in Node-RED, and faster only where nobody can tell.
+"""Message ordering: the same as Node-RED's, with shortcuts only where they are unobservable.
 
-The rule: **every delivery is handled when its turn comes in the one queue of the run, so a node
-sees all that the deliveries before its own have done, and nothing of those behind it.** It holds
-for whatever two nodes can share, since no node has to be known for it. Three shortcuts keep it:
+The rule: **deliveries are handled in the order of the run's single queue, so a node sees the
+effects of all earlier deliveries and of no later ones.** It covers anything that two nodes can
+share, because it needs no knowledge of the nodes. Three shortcuts preserve it:
 
-* Deliveries to one node that stand in the queue in a row are handled together
-  (`Scheduler.take_next`), in their order. Between them no other node has its turn, so there is
-  nobody who could tell. Functions that share an isolate hand messages over inside of it only while
-  nothing else waits in the queue, and by a queue of the same order.
-* A switch takes turns (`turns.in_turns`): Node-RED's puts itself behind what a message caused
-  before it takes up the next one. It need not where `Order.free` says so: there the others do the
-  same things in the same order.
-* JavaScript that sees nothing but values of its message and the clock may run before its turn
-  (`nodes/function/_javascript/ahead`); what comes of it waits for the turn, and is dropped when
-  these values, or the time, are others then.
+* Consecutive deliveries to one node are handled as a batch (`Scheduler.take_next`), in order. No
+  other node runs between them, so none can notice. Functions that share an isolate pass messages
+  inside it only while the run's queue is otherwise empty, and in the same order.
+* A switch takes turns (`targets.in_turns`): Node-RED's switch queues itself behind the effects of
+  one message before it takes the next. It can skip that where `OrderAnalysis.free` proves that
+  other nodes do the same things in the same order.
+* JavaScript that reads only its message and the clock may run early
+  (`nodes/function/_javascript/ahead`). Its result waits for its turn, and is discarded if those
+  values or the time have changed by then.
 
-`Order.free` is the second shortcut's proof, from the wires alone. Call a node *plain* when what it
-does to a message comes from that message alone, is done at once, concerns nothing else, and gives
-each output one message at most. The other nodes are *telling*, and so are ends of wires, where
-somebody may look; but not sources, nor what a source calls directly or by a chain of plain nodes
-without switches: that happens when the world outside likes. Switches are free where **the first
-switch on the way to each telling node is the same one, these ways are equally long, and all behind
-that switch is a tree**, unless messages may come there that hold objects of a context. With turns,
-the first switch takes up a message when the one before it is a wire ahead; it stays so, wire by
-wire, hence no later switch is busy when a message comes. Without turns the queue lets all messages
-take one wire before any takes the next. Either way the messages come to the nodes that are equally
-far behind the first switch in the same order, each with all its copies in the order of the wires;
-and all that tell are equally far. (Errors of plain nodes, which nothing in the run hears then, may
-be logged earlier.)
+`OrderAnalysis.free` works from the wires alone. A node is *plain* if its output depends only on the
+message, is produced synchronously without side effects, and is at most one message per port. Other
+nodes are *observable*, and so are the ends of wires, which may be inspected. Sources are not, nor
+are nodes that a source calls directly or through plain nodes without a switch, because their timing
+is external. Switches are free where **the paths to all observable nodes have the same first switch
+and the same length, and everything behind that switch is a tree**, unless messages that contain
+context objects can arrive there. With turns, the first switch takes a message when the previous one
+is a wire ahead. That gap persists, so no later switch is busy when a message arrives. Without
+turns, all messages cross one wire before any crosses the next. Either way, nodes at the same
+distance from the first switch receive messages in the same order, each with its copies in wire
+order, and all observable nodes are at the same distance. (Errors of plain nodes, which no node
+listens to in this case, may be logged earlier.)
 """
 
 from __future__ import annotations
@@ -40,7 +38,7 @@ from functools import cached_property
 from vgd_kernel.engine.compile import NodePlan
 
 MOST_TELLING = 16
-"""With more telling nodes no switch is free: in large flows they are found after a few looks."""
+"""With more observable nodes no switch is free, so the analysis of a large flow ends early."""
 
 _READS_CONTEXT = re.compile(
     r"(?:flow|global|context)\s*\.\s*get|'(?:flow|global)'|(?:flow|global)Context"
@@ -48,14 +46,13 @@ _READS_CONTEXT = re.compile(
 """In the text of an entry: code, the type of a value, or JSONata."""
 
 Before = Mapping[str, list[NodePlan]]
-"""The node at the beginning of each way to a node, by id."""
+"""The sending node of each wire into a node, by the receiver's ID."""
 
 
 class Order:
-    """What the wires of a plan say about turns, found when it is asked for."""
+    """Determines from a plan's wires which switches need not take turns; computed lazily."""
 
     def __init__(self, nodes: Mapping[str, NodePlan]) -> None:
-        """Take the nodes of a plan, by id."""
         self._nodes = nodes
 
     @cached_property
@@ -76,7 +73,7 @@ class Order:
         return self._free_from(first, telling, before) if first else frozenset()
 
     def _telling(self) -> set[str]:
-        """Return the telling nodes that others than sources lead to; none when they are many."""
+        """Return the observable nodes behind non-source nodes; none if there are too many."""
         telling: set[str] = set()
         for node in self._nodes.values():
             if node.config is None or node.config.spec.hears:
@@ -97,7 +94,7 @@ class Order:
         while row:
             after = Counter(id for each in row for wires in self._nodes[each].wires for id in wires)
             if any(count < len(before[id]) for id, count in after.items()) or first in after:
-                return frozenset()  # another way leads there
+                return frozenset()  # another path leads there
             if not telling.isdisjoint(after):
                 if not telling <= after.keys():
                     return frozenset()
@@ -110,7 +107,7 @@ class Order:
 
 
 def _first_switch(id: str, before: Before) -> str:
-    """Return the first switch on a way to a node, back to where ways meet; none is ``""``."""
+    """Return the first switch on the path to a node since paths last merged, or ``""``."""
     first, way = "", {id}
     while (node := before[id][0]).id not in way and _is_plain(node):
         id = node.id
@@ -137,7 +134,7 @@ def _is_called(id: str, before: Before) -> bool:
 
 
 def _lends(node: NodePlan) -> bool:
-    """Tell whether what a node sends may hold an object that stays in a context as well."""
+    """Return whether a node's output may contain an object that is also stored in a context."""
     return not _is_plain(node) and _READS_CONTEXT.search(str(node.entry)) is not None
 
 
@@ -146,6 +143,6 @@ def _takes_turns(node: NodePlan) -> bool:
 
 
 def _is_plain(node: NodePlan) -> bool:
-    """Tell whether what a node does comes from its message alone, and concerns nothing else."""
+    """Return whether a node's output depends only on its message, without side effects."""
     config = node.config
     return config is not None and getattr(config, "sees_only_message", config.spec.passes_through)

@@ -1,4 +1,4 @@
-"""Gives the messages that a node makes of one input distinct ids that a redelivery reproduces.
+"""Derives distinct, reproducible IDs for the messages that a node creates from one input.
 
 The first one keeps the id of the input, as in Node-RED. The others get ids that are derived from
 that id, the node and their position. A node type opts in with ``makes_parts``:
@@ -29,12 +29,11 @@ MOST_INPUTS = 100_000
 
 
 class PartIds:
-    """Numbers what one node sends, while `Custody.has_stable_ids`."""
+    """Assigns IDs to one node's output while `Custody.has_stable_ids` is set."""
 
     def __init__(
         self, node: str, custody: Custody, is_per_port: Callable[[], bool], *, is_stream: bool
     ) -> None:
-        """Start with nothing sent."""
         self._node, self._custody, self.is_stream = node, custody, is_stream
         self._is_per_port = is_per_port
         self._counters: dict[str, Counts] = {}
@@ -75,7 +74,7 @@ class PartIds:
         return send_part
 
     def emitting(self, emit: Callable[..., None], wired: Callable[[], list[bool]]) -> Any:
-        """Wrap ``ctx.emit``; ``wired`` tells which outputs have a wire."""
+        """Wrap ``ctx.emit``; ``wired`` returns which outputs have a wire."""
         custody = self._custody
 
         def emit_parts(result: Any, *, clone_first: bool = False) -> None:

@@ -1,7 +1,7 @@
-"""Inputs and outputs of nodes, compiled: closures over cells that can be rebound.
+"""The inputs and outputs of nodes, compiled to closures over cells that can be rebound.
 
-All ports to a node share one closure cell that holds its target. `Inbox.bind` rebinds the
-cell, so a tap costs nothing while there is none.
+All ports wired to a node share one closure cell that holds its target. `Inbox.bind` rebinds the
+cell, so taps cost nothing while there are none.
 """
 
 from __future__ import annotations
@@ -27,29 +27,29 @@ from vgd_kernel.engine.closures import (
 from vgd_kernel.model.message import Message
 
 Target = Callable[[Any], Any]
-"""What takes one item from the queue."""
+"""A callable that handles one item from the queue."""
 
 Sender = tuple[Any, ...]
-"""Template of what a port does, and the values of its parameters."""
+"""A port's function template, followed by the values of its parameters."""
 
 _DROP, _ONE_WIRE, _FORWARD = (drop,), (one_wire,), (forward,)
 
 MANY = 3
-"""From so many clones on it is cheaper to look through a message once (`model.copies`)."""
+"""From this many clones on, it is cheaper to traverse a message once (`model.copies`)."""
 
 
 Outgoing = tuple[int, int, Message]
-"""Number of a port, number of one of its wires, and what is sent there."""
+"""A port number, the index of one of its wires, and the message sent over it."""
 
 
 class Route(Protocol):
-    """Takes what a port sends, in place of its wires."""
+    """Receives a port's messages instead of its wires."""
 
     def __call__(self, msg: Message) -> None:
         """Take a message that the port has counted."""
 
     def emit(self, outgoing: Iterable[Outgoing], *, clone_first: bool = False) -> None:
-        """Take what one call of the node sends over all of its ports."""
+        """Take the messages that one call of the node sends on all its ports."""
 
 
 class PortObserver(Protocol):
@@ -63,15 +63,15 @@ class PortObserver(Protocol):
 
 
 class Inbox:
-    """The input of a node, compiled.
+    """The compiled input of a node.
 
-    ``cell`` holds what takes the items; all ports with one wire, to here, share it.
+    ``cell`` holds the target, and is shared by all single-wire ports that lead here.
     """
 
     __slots__ = ("_deliver", "_extend", "_queue", "cell")
 
     def __init__(self, queue: list[Any], extend: CellType) -> None:
-        """Make an input of a queue; ``extend`` holds what adds a pair to it."""
+        """``extend`` holds the function that appends a (target, item) pair to the queue."""
         self._queue = queue
         self._extend = extend
         self._deliver: Callable[[Any], None] | None = None
@@ -79,21 +79,21 @@ class Inbox:
 
     @property
     def deliver(self) -> Callable[[Any], None]:
-        """What queues one item for the node; made when it is asked for: most never are."""
+        """The function that queues one item; created lazily, since most nodes never need it."""
         if self._deliver is None:
             self._deliver = with_cells(deliver, extend=self._extend, target=self.cell)
         return self._deliver
 
     @property
     def target(self) -> Target:
-        """What takes the items."""
         target: Target = self.cell.cell_contents
         return target
 
     def bind(self, target: Target) -> None:
-        """Set the target; items that are queued already go to the new one too.
+        """Set the target, also for items that are already queued.
 
-        What was sent while there was none is dropped, as in Node-RED: nodes start in order.
+        Items sent while there was no target are dropped, as in Node-RED, where nodes start in
+        order.
         """
         queue, old = self._queue, self.cell.cell_contents
         if old == self._drop:
@@ -105,30 +105,32 @@ class Inbox:
         self.cell.cell_contents = target
 
     def succeed(self, target: Target) -> Target:
-        """Set the target for what is sent from now on; return the one that queued items go to."""
+        """Set the target for future items only; return the target of those already queued."""
         old = self.target
         self.cell.cell_contents = target
         return old
 
     def release(self) -> Target:
-        """Drop items from now on; return what took them (`Scheduler.discard` takes it)."""
+        """Drop future items; return the previous target, for `Scheduler.discard`."""
         old = self.target
         self.cell.cell_contents = self._drop
         return old
 
     def _drop(self, item: Any) -> None:
-        """Take items until there is a target; a method, so that each inbox has its own."""
+        """Discard items until there is a target; a method, so each inbox has a distinct one."""
 
 
 class Port:
-    """One output of a node, compiled.
+    """The compiled output of a node.
 
-    ``send`` hands a message to all wires: itself to the first, clones to the rest; it stays the
-    same function when the port is wired anew. ``inboxes`` is where the wires end, in order.
-    ``route`` takes the messages in place of the wires while it is set (`intercept`).
-    ``observer`` sees the messages while ``is_observed``; paused, it costs nothing (`observe`).
-    ``tap`` sees them too, beside the observer (`set_tap`). ``on_observed`` is called when either
-    changes.
+    Attributes:
+        send: Sends a message to the first wire, and clones to the rest. It remains the same
+            function when the port is rewired.
+        inboxes: The ends of the wires, in order.
+        route: While set, receives the messages instead of the wires (`intercept`).
+        observer: Sees the messages while ``is_observed``; costs nothing while paused (`observe`).
+        tap: Also sees the messages (`set_tap`).
+        on_observed: Called when the observer or the tap changes.
     """
 
     __slots__ = (
@@ -137,13 +139,7 @@ class Port:
     )  # fmt: skip
 
     def __init__(self, inboxes: tuple[Inbox, ...], sent: int, **shared: CellType) -> None:
-        """Make a port.
-
-        Args:
-            inboxes: Where its wires end.
-            sent: Count to start from.
-            shared: The cells ``extend`` and ``new_id`` of the scheduler.
-        """
+        """Count from ``sent``; ``shared`` has the scheduler's cells ``extend`` and ``new_id``."""
         self._count = CellType(sent)
         self._extend = shared["extend"]
         self._target = inboxes[0].cell if inboxes else CellType()
@@ -157,13 +153,13 @@ class Port:
 
     @property
     def sent(self) -> int:
-        """How many messages went out."""
+        """The number of messages sent."""
         count: int = self._count.cell_contents
         return count
 
     @property
     def sent_since_wired(self) -> int:
-        """How many messages went out over the present wires."""
+        """The number of messages sent over the current wires."""
         return self.sent - self._wired_at
 
     def add(self, more: int) -> None:
@@ -172,15 +168,13 @@ class Port:
 
     @property
     def is_plain(self) -> bool:
-        """Whether messages go over one wire, and nobody looks at them."""
+        """Whether the port has exactly one wire and is not intercepted."""
         return self.route is None and self._unrouted in (_ONE_WIRE, _FORWARD)
 
     def pairs(self, msgs: Sequence[Message], new_ids: Callable[[int], list[str]]) -> list[Any]:
-        """Return entries for the queue that do what `send` does, at a third of its price.
+        """Count messages and return their queue entries, at a third of the cost of `send`.
 
-        Args:
-            msgs: Go over the one plain wire; counted here.
-            new_ids: Makes so many ids.
+        The port must be plain. ``new_ids`` creates the given number of IDs.
         """
         nameless = [msg for msg in msgs if "_msgid" not in msg]
         for msg, id in zip(nameless, new_ids(len(nameless)), strict=True):
@@ -191,17 +185,15 @@ class Port:
         return pairs
 
     def wire(self, inboxes: tuple[Inbox, ...]) -> None:
-        """Set where the wires end; each node but the first gets a clone of its own."""
+        """Set the ends of the wires; each node except the first gets its own clone."""
         self.inboxes = inboxes
         self._wired_at = self.sent
         self.share(())
 
     def share(self, reads: Sequence[bool]) -> None:
-        """Send one clone to all those nodes but the first that only read (`readers`).
+        """Send one shared clone to all read-only receivers except the first (`readers`).
 
-        Args:
-            reads: Whether they do, in the order of the wires, without the first; none does when
-                it is empty.
+        ``reads`` has a flag for each wire after the first; empty means that none is read-only.
         """
         if not self.inboxes:
             self._become(_DROP)
@@ -218,7 +210,7 @@ class Port:
             self._become((many_wires, first, numbered, next(numbers)))
 
     def intercept(self, route: Route | None) -> None:
-        """Hand every message to a function, once it is counted; None: to the wires again."""
+        """Pass every counted message to a route; None restores the wires."""
         self.route = route
         self._become(self._unrouted)
 
@@ -250,7 +242,7 @@ class Port:
             become(self.send, observed, twin(self.send), sent)
 
     def pass_on(self) -> Target:
-        """Return the target of a node that only passes on: its messages have ids already."""
+        """Return the target for a pass-through node, whose messages already have IDs."""
         if len(self.inboxes) == 1 and self.inboxes[0].cell is self._target:
             self._become(_FORWARD)
         return self.send

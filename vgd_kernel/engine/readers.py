@@ -1,7 +1,7 @@
-"""Which nodes may share one clone of a message: those by which nobody changes it.
+"""Finds the read-only nodes, which can share one clone of a message.
 
-A wire to many nodes costs a clone for each. Most of a copy's price is memory, so where several
-receivers, and all that they hand the message to, only read, they get one object.
+Fan-out costs one clone per receiver, mostly in memory. Receivers that never modify a message, and
+pass it only to nodes that do not either, get the same object.
 """
 
 from __future__ import annotations
@@ -12,15 +12,13 @@ from vgd_kernel.engine.compile import NodePlan
 
 
 class Readers:
-    """The ids of nodes by which no message is changed, found when they are asked for."""
+    """The IDs of the nodes downstream of which no message is modified; computed lazily."""
 
     def __init__(self, nodes: Mapping[str, NodePlan]) -> None:
-        """Take the nodes of a plan, by id."""
         self._nodes = nodes
         self._known: dict[str, bool] = {}
 
     def __contains__(self, id: str) -> bool:
-        """Tell whether a node and all that are behind it only read."""
         known = self._known.get(id)
         if known is None:
             known = self._known[id] = self._look(id)

@@ -1,18 +1,18 @@
-"""Whether the nodes that have started really work: connected, listening, loaded.
+"""Node readiness: tracks whether started nodes are actually connected, listening or loaded.
 
-A node can say so itself, by ``ctx.report_starting``, ``report_ready`` and ``report_fault``. For a
-node that never does, such as one of another package, it is inferred:
+A node can report this with ``ctx.report_starting``, ``report_ready`` and ``report_fault``. For a
+node that never does, such as one from another package, it is inferred:
 
-- An error without a message is a fault of a source that has not sent anything yet. During the
-  start it is also one of a config node, and of a node that has no handler afterward.
+- An error without a message is a fault of a source that has not sent anything yet. During startup
+  it is also a fault of a config node, and of a node that ends up without a handler.
 - A source or config node whose background task raises has a fault.
 - A node without an input has a fault while its status is red. After its first message only a red
-  ring counts, as Node-RED shows "disconnected"; a red dot is often just a value.
-- A source is starting while its status says "connecting", and for `GRACE_S` after it has begun a
+  ring counts, which is how Node-RED shows "disconnected"; a red dot is often just a value.
+- A source is starting while its status says "connecting", and for `GRACE_S` after it starts a
   background task.
 
-An inferred fault ends when the node sends a message or sets a status that is not red or yellow.
-Nothing here runs for a message: counters are compared when somebody asks.
+An inferred fault clears when the node sends a message or sets a status that is not red or yellow.
+Nothing here runs per message: counters are compared when faults are requested.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ GRACE_S = 1.0
 """Time for a source that does not report its readiness to fail; a refusal takes milliseconds."""
 
 LONGEST_CAUSE = 2000
-"""Characters of a cause; workers send their faults with every heartbeat."""
+"""The maximum length of a cause, because workers send their faults with every heartbeat."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Note:
-    """What is known of a node that is not ready.
+    """The state of a node that is not ready.
 
     Attributes:
         sent: For an inferred note, the number of messages that the node had sent; else None.
@@ -50,7 +50,7 @@ class _Note:
 
 
 class Readiness:
-    """Collects what the nodes of one run report. All calls on its loop."""
+    """Collects the readiness of one run's nodes. Use it only on the run's loop."""
 
     def __init__(self, now: Callable[[], float] = lambda: 0.0) -> None:
         """Begin with every node ready; ``now`` returns monotonic seconds."""
@@ -63,7 +63,7 @@ class Readiness:
         self._has_worked: set[str] = set()
         self._sent_before: dict[str, int] = {}
 
-    # what nodes report
+    # Reported by nodes
 
     def starting(self, node: str, text: str) -> None:
         """Note that a node is starting; a node with a fault keeps it while it tries again."""
@@ -84,7 +84,7 @@ class Readiness:
         kind: FaultKind = "interrupted" if node in self._has_worked else "not-started"
         self._notes[node] = _Note(kind, cause, self._now())
 
-    # what the host of a community node reports; the node's own state is inferred beside it
+    # Reported by the host of a community node, in addition to the node's inferred state
 
     def loading(self, node: str, text: str) -> None:
         """Note that a host has yet to start a node."""
@@ -106,22 +106,22 @@ class Readiness:
         if not is_loading:
             call()
 
-    # what is inferred
+    # Inference
 
     def observe_error(self, node: RunningNode, text: str, *, is_starting: bool) -> None:
-        """Take an error that belongs to no message."""
+        """Record an error that is not about a message."""
         if is_starting or (_only_sends(node) and not self._has_sent(node)):
             self._infer(node, text)
 
     def observe_start(self, node: RunningNode, *, has_handler: bool) -> None:
-        """Take the end of a node's ``start``: an error was harmless if it handles messages now."""
+        """Clear an error from a node's ``start`` if the node handles messages anyway."""
         note = self._notes.get(node.id)
         is_error = note is not None and note.sent is not None and note.kind != "starting"
         if is_error and has_handler and not _only_sends(node):
             del self._notes[node.id]
 
     def observe_task(self, node: RunningNode) -> None:
-        """Take a background task that a node begins while it starts."""
+        """Record that a node spawned a background task while starting."""
         if is_source(node) and node.id not in self._reporting:
             grace = _Note(
                 "starting", "it has just started", self._now(), _sent(node), is_grace=True
@@ -129,13 +129,13 @@ class Readiness:
             self._notes.setdefault(node.id, grace)
 
     def observe_crash(self, node: RunningNode, text: str) -> None:
-        """Take the exception that has ended a background task."""
+        """Record the exception that ended a background task."""
         config = node.plan.config
         if config is not None and (config.spec.config or is_source(node)):
             self._infer(node, text)
 
     def observe_status(self, node: RunningNode, fill: str, shape: str, text: str) -> None:
-        """Take a new status."""
+        """Infer readiness from a node's new status."""
         if node.id in self._reporting:
             return
         if fill not in ("red", "yellow") and "connecting" not in text.lower():
@@ -163,10 +163,10 @@ class Readiness:
     def _has_sent(self, node: RunningNode) -> bool:
         return _sent(node) > self._sent_before.get(node.id, 0)
 
-    # what others ask
+    # Cleanup and queries
 
     def forget(self, node: RunningNode) -> None:
-        """Drop what is known of a node that has stopped; its counters go on if it starts again."""
+        """Forget a stopped node; its counters continue if it restarts."""
         self._notes.pop(node.id, None)
         self._hosted.pop(node.id, None)
         self._reporting.discard(node.id)
@@ -189,7 +189,7 @@ class Readiness:
         yield from self.missing_modules.faults(nodes)
 
     def _current(self, node: RunningNode) -> _Note | None:
-        """Return the note about a node, unless a message or the time has refuted it."""
+        """Return a node's note, unless a sent message or elapsed time has invalidated it."""
         note = self._notes.get(node.id)
         if note is None or (note.sent is not None and _sent(node) > note.sent):
             return None

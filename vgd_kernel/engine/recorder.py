@@ -1,4 +1,4 @@
-"""Records a run by its hooks, in a bounded buffer; costs nothing while none records."""
+"""Records a run's deliveries and context changes through hooks; costs nothing while off."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from vgd_kernel.model.hooks import ReceiveEvent, SendEvent
 from vgd_kernel.model.message import UNDEFINED, Message, as_given, clone, clone_value
 
 MOST_ON_THE_WAY = 100_000
-"""Messages in the queue whose sender is remembered; of more the oldest came over no wire."""
+"""Queued messages whose sender is remembered; older ones are recorded without a sender."""
 
 _numbers = itertools.count()
 
@@ -43,16 +43,7 @@ class Recorder:
         clock: Clock,
         limit: int,
     ) -> None:
-        """Begin to record.
-
-        Args:
-            hooks: Of the run.
-            nodes: Its nodes, by id.
-            contexts: Its contexts.
-            clock: Its clock.
-            limit: Deliveries, and changes of contexts, that are kept, the newest; of large
-                messages fewer.
-        """
+        """Start recording the newest ``limit`` deliveries and context changes (fewer if large)."""
         self._hooks = hooks
         self._nodes = nodes
         self._now = clock.now
@@ -69,13 +60,13 @@ class Recorder:
 
     @property
     def recording(self) -> Recording:
-        """What was recorded so far."""
+        """The recording so far."""
         lost = self._arrived - len(self._kept)
         changes = self._contexts.changes(lost)
         return Recording(tuple(self._kept), self._started_s, lost, changes)
 
     def stop(self) -> Recording:
-        """Record no more, and return what was recorded; harmless when stopped."""
+        """Stop recording, if still active, and return the recording."""
         if self._running:
             self._running = False
             self._hooks.remove(f"*.{self._label}")
@@ -119,24 +110,16 @@ def is_source(node: RunningNode | None) -> bool:
     return config.is_source() and not config.spec.hears and not config.spec.config
 
 
-# Notes what happens in context stores while a run is recorded, also what is changed in place.
-#
-# A node gets a list or dict of a context itself, not a copy (Node-RED's rule), so it may change it
-# without setting it. Each that was set or handed out is compared with how it was known when the
-# next message is delivered, and all of them at the end, for those who keep one and change it later.
-
-
 class ContextLog:
-    """The changes of context stores until `stop`."""
+    """Records changes to context stores until `stop`, including in-place modifications.
+
+    As in Node-RED, a node gets a context's list or dict by reference, and may modify it without
+    setting it. Each one that was set or read is compared with its last copy at the next delivery.
+    All are compared at the end, in case a node held on to one and modified it later.
+    """
 
     def __init__(self, stores: Iterable[NamedStore], moment: Moment, limit: int) -> None:
-        """Listen to stores.
-
-        Args:
-            stores: The stores of a run.
-            moment: Tells when a change happens.
-            limit: Changes that are kept, the newest.
-        """
+        """Record the newest ``limit`` changes; ``moment`` timestamps them."""
         self._stores = {store.name: store for store in stores}
         self._moment = moment
         self._changes: deque[ContextChange] = deque(maxlen=limit)
@@ -146,18 +129,14 @@ class ContextLog:
         self._forgets = [self._listen(store) for store in self._stores.values()]
 
     def changes(self, lost: int) -> tuple[ContextChange, ...]:
-        """Return what changed so far, in order.
-
-        Args:
-            lost: The first deliveries that are not kept any more: steps count from there.
-        """
+        """Return the changes in order, with steps counted from after the ``lost`` deliveries."""
         if self._running:
             self._compare(self._known)
         changes = tuple(self._changes)
         return tuple(replace(each, step=max(0, each.step - lost)) for each in changes)
 
     def look(self) -> None:
-        """Note what was changed in place of what was handed out of late; before each delivery."""
+        """Record in-place changes to recently accessed values; called before each delivery."""
         if self._lent:
             lent, self._lent = self._lent, {}
             self._compare(lent)
@@ -169,7 +148,7 @@ class ContextLog:
                 self._note(place, value)
 
     def stop(self) -> None:
-        """Listen no more; harmless when stopped."""
+        """Stop recording, if still active."""
         if self._running:
             self._compare(self._known)
             self._running = False
@@ -192,7 +171,7 @@ class ContextLog:
             self._known.pop(place, None)
 
     def _listen(self, store: NamedStore) -> Callable[[], None]:
-        """Hear what is set in a store and handed out of it; return what ends that."""
+        """Subscribe to a store's reads and writes; return an unsubscribe function."""
         set_before, got_before = store.on_set, store.on_got
 
         def was_set(scope: ScopeId, key: Any) -> None:
@@ -225,7 +204,7 @@ class ContextLog:
 
 
 def _equal(one: Any, other: Any) -> bool:
-    """Tell whether nothing changed; what cannot be compared (an array in a list) did."""
+    """Compare two values; incomparable ones (an array in a list) count as different."""
     try:
         return bool(one == other)
     except Exception:  # noqa: BLE001 - `==` of foreign types may raise anything

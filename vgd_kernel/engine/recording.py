@@ -1,7 +1,7 @@
-"""What happened in a run, as data: every delivery of a message, in order.
+"""The data of a recording: every message delivery of a run, in order.
 
-A recording can be saved, loaded, gone through forwards and backwards, and made into a test case.
-`vgd_kernel.testing.replay` gives its inputs to the flow again.
+A recording can be saved, loaded, stepped through in both directions, and turned into a test case.
+`vgd_kernel.testing.replay` replays its inputs.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from vgd_kernel.model.serialise import from_jsonable, to_jsonable
 VERSION = 1
 
 Origin = Literal["wire", "source", "given", "inside"]
-"""``wire``: another node sent it; ``source``: a node that has no input did (inject, mqtt in);
-``given``: it was handed in (`Run.send`, a button); ``inside``: an error, a status, a call."""
+"""``wire``: sent by another node; ``source``: sent by a node without an input (inject, mqtt in);
+``given``: sent from outside (`Run.send`, a button); ``inside``: an error, status or link call."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,15 +49,15 @@ class Delivery:
 
 @dataclass(frozen=True, slots=True)
 class ContextChange:
-    """A value that was set in a context store, or a list or dict there that was changed in place.
+    """A value that was set in a context store, or modified there in place.
 
     Attributes:
-        step: How many deliveries there had been.
+        step: The number of deliveries before the change.
         time_s: Seconds since the start of the recording.
-        store: Name of the store.
-        scope: Id of the scope: ``global``, a tab, or ``NODE:TAB``.
-        key: Top-level key.
-        value: What stands there since; UNDEFINED when it was deleted.
+        store: The name of the store.
+        scope: The ID of the scope: ``global``, a tab, or ``NODE:TAB``.
+        key: The top-level key.
+        value: The new value; UNDEFINED if it was deleted.
     """
 
     step: int
@@ -79,14 +79,14 @@ class ContextChange:
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """The state of a recorded run after some deliveries.
+    """The state of a recorded run after a number of deliveries.
 
     Attributes:
-        step: How many deliveries there were.
-        time_s: Time of the last one, 0 at the start.
-        received: Node id to how many messages it had received.
-        last: Node id to the last message that it had received.
-        context: (Store, scope, key) to the value, of what was set since the start.
+        step: The number of deliveries.
+        time_s: The time of the last one; 0 at the start.
+        received: The number of messages that each node had received, by ID.
+        last: The last message that each node had received, by ID.
+        context: The values set since the start, by (store, scope, key).
     """
 
     step: int
@@ -101,10 +101,9 @@ class Recording(Sequence[Delivery]):
     """The deliveries of a run, oldest first.
 
     Attributes:
-        deliveries: What was recorded.
-        started_s: Wall-clock time of the start, seconds since 1970.
-        lost: Older deliveries that found no place any more.
-        changes: What was set in context stores meanwhile.
+        started_s: The start time, in seconds since the epoch.
+        lost: The number of older deliveries that were evicted.
+        changes: The changes to context stores during the recording.
     """
 
     deliveries: tuple[Delivery, ...]
@@ -113,15 +112,12 @@ class Recording(Sequence[Delivery]):
     changes: tuple[ContextChange, ...] = ()
 
     def __len__(self) -> int:
-        """Return the number of deliveries."""
         return len(self.deliveries)
 
     def __getitem__(self, index: Any) -> Any:
-        """Return a delivery, or a tuple of them for a slice."""
         return self.deliveries[index]
 
     def __iter__(self) -> Iterator[Delivery]:
-        """Go through the deliveries in order."""
         return iter(self.deliveries)
 
     def at(self, step: int) -> Moment:
@@ -156,9 +152,9 @@ class Recording(Sequence[Delivery]):
         return tuple(found)
 
     def inputs(self) -> tuple[Delivery, ...]:
-        """Return what came from outside: given messages, and what sources sent.
+        """Return the deliveries from outside: injected messages and the output of sources.
 
-        What is given to a source (a press of its button) is left out: what it sends is there.
+        Messages to a source (a press of its button) are omitted, since its output is included.
         """
         sources = {each.source for each in self.deliveries if each.origin == "source"}
         return tuple(

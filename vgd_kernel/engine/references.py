@@ -18,10 +18,13 @@ _NO_REFERENCE = frozenset({"z", "id", "wires"})
 
 
 class References:
-    """The users of each id, for one document at a time."""
+    """An index of the entries that refer to each ID in their fields, excluding wires.
+
+    It is reused between deployments, because scanning the fields of 25,000 nodes takes longer than
+    the rest of a small deployment.
+    """
 
     def __init__(self, entries: Entries) -> None:
-        """Read a document."""
         self._entries = entries
         self._users: dict[str, set[str]] = {}
         self._add(entries, entries)
@@ -33,16 +36,14 @@ class References:
                     self._users.setdefault(name, set()).add(id)
 
     def users(self, ids: Iterable[str]) -> set[str]:
-        """Return the ids of the entries that name one of some ids."""
+        """Return the IDs of the entries that refer to any of the given IDs."""
         return {user for id in ids for user in self._users.get(id, ())}
 
     def move(self, entries: Entries, touched: Iterable[str], gone: set[str]) -> None:
-        """Take another document.
+        """Update the index for a new document.
 
-        Args:
-            entries: The document.
-            touched: Ids of the entries that differ and are in both.
-            gone: Ids that are in the former document only; they may still be named.
+        ``touched`` are the changed entries. ``gone`` are the removed ones, which may still be
+        referenced.
         """
         before, self._entries = self._entries, entries
         known = entries.keys() | gone if gone else entries
@@ -57,20 +58,16 @@ class References:
 
 
 def other_entries(entries: Entries, known: Entries) -> list[str]:
-    """Return the ids of entries that may be other objects than known ones, in order.
+    """Return the IDs of entries that are not the same object as in ``known``, by position.
 
-    All of them are when there are more than known, or fewer, before them; so what moved is found
-    by who compares what it is.
+    An insertion or removal shifts all later entries, so the caller must compare their contents.
     """
     other = list(compress(entries, map(is_not, entries.values(), known.values())))
     return other + list(islice(entries, len(known), None))
 
 
 def names_in(entry: Mapping[str, Any]) -> Iterator[str]:
-    """Yield what could be the id of another entry.
-
-    Node-RED takes a list of one text for the text itself.
-    """
+    """Yield the field values that could be IDs; as in Node-RED, ``["x"]`` counts as ``"x"``."""
     for key, value in entry.items():
         if value.__class__ is list and len(value) == 1:
             value = value[0]

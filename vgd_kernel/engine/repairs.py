@@ -1,4 +1,4 @@
-"""What can be done to a run without another document: restart a node, pause, change a limit."""
+"""Repairs to a run that need no deployment: restart a node, pause a tab, change a limit."""
 
 from __future__ import annotations
 
@@ -17,12 +17,11 @@ from vgd_kernel.model.errors import FlowError, UnknownNodeError
 
 
 class Repairs:
-    """The handles of a run for healing. All calls on its loop."""
+    """The operations that healing applies to a run. Use it only on the run's loop."""
 
     def __init__(
         self, world: World, starter: Starter, scheduler: Scheduler, deployer: Deployer
     ) -> None:
-        """Take the parts of the run."""
         self._world = world
         self._starter = starter
         self._scheduler = scheduler
@@ -31,7 +30,7 @@ class Repairs:
         self._pauses: dict[str, tuple[TimerHandle, Callable[[], None]]] = {}
 
     def on_error(self, call: OnError) -> None:
-        """Hand every error that is about a message to a function, after those added before."""
+        """Add a callback for every error that is about a message, after existing callbacks."""
         earlier = self._world.reports.on_error
 
         def both(*error: Any) -> None:
@@ -128,7 +127,7 @@ class Repairs:
         load.settle()
 
     def pause(self, tab: str, seconds: float) -> None:
-        """Let the sources of a tab wait for a time from now; 0 lets them go on.
+        """Pause the sources of a tab for a number of seconds; 0 resumes them.
 
         Raises:
             UnknownNodeError: No such tab runs.

@@ -1,4 +1,4 @@
-"""What a run tells the world and itself: events, statuses, errors."""
+"""Dispatches a run's events, statuses and errors to observers and listening nodes."""
 
 from __future__ import annotations
 
@@ -30,45 +30,39 @@ from vgd_kernel.model.node_names import display_name
 logger = logging.getLogger(__name__)
 
 STACK_FRAMES = 6
-"""Frames of a node's exception that go into ``msg.error.stack``: the node's own ones."""
+"""The number of innermost stack frames in ``msg.error.stack``, which are the node's own."""
 
 Observer = Callable[[Event], None]
 
 Completed = Callable[[RunningNode, Message, str | BaseException | None], None]
-"""Told that a node is done with a message, or failed on it."""
+"""Called when a node completes a message or fails on it."""
 
 OnError = Callable[[str, str, str | BaseException, Message, bool], None]
-"""Told the id of the node that failed, that of the node which it belongs to (`Routing.author`), the
-error, the message, and whether a catch node took it."""
+"""Called with the ID of the failed node, the ID of the node it belongs to (`Routing.author`), the
+error, the message, and whether a catch node handled it."""
 
 OnFailure = Callable[[Sequence[str], str, Message | None], None]
 """Takes the ids of the nodes that an error concerns, its text, and its message."""
 
 
 class Reports:
-    """Takes what nodes report; hands it to observers and to listening nodes.
+    """Passes the reports of nodes to observers and to catch and status nodes.
 
     Attributes:
         statuses: The last status of each node that has set one.
-        routing: The nodes that listen.
-        readiness: Which nodes do not work.
-        completed: Told of the end of each message while there are hooks.
-        caught: Told of each error that a catch node took.
-        uncaught: Told of each error with a message that no catch node took.
-        on_error: Told of each error with a message.
+        routing: The listening nodes.
+        readiness: The health of the nodes.
+        completed: Called when a node finishes a message, while there are hooks.
+        caught: Called with each error that a catch node handled.
+        uncaught: Called with each error about a message that no catch node handled.
+        on_error: Called with each error about a message.
         on_failure: Called with each error, before a catch node can change the message.
-        failing: Id of a step of a graph to what hears of its errors, beside the catch nodes.
-        tracer: Of the run, while it traces.
-        handled: Returns the message that is being handled, None when there is none.
+        failing: An additional error callback for each graph step, by node ID.
+        tracer: The run's tracer, while tracing is on.
+        handled: Returns the message being handled, or None.
     """
 
     def __init__(self, clock: Clock, routing: Routing) -> None:
-        """Start without observers.
-
-        Args:
-            clock: Gives the times of events.
-            routing: Knows the nodes that listen.
-        """
         self._clock = clock
         self._observers: tuple[Observer, ...] = ()
         self.completed: Completed | None = None
@@ -78,7 +72,7 @@ class Reports:
         self.on_failure: OnFailure | None = None
         self.failing: dict[str, Callable[[str | BaseException, Message], None]] = {}
         self.statuses: dict[str, StatusChanged] = {}
-        self.started = False  # status nodes hear nothing of the start, as in Node-RED
+        self.started = False  # as in Node-RED, status nodes get nothing during startup
         self.routing = routing
         self.readiness = Readiness(clock.now)
         self.tracer: Tracer | None = None
@@ -86,14 +80,13 @@ class Reports:
 
     @property
     def shows_debug(self) -> bool:
-        """Somebody wants to hear what reaches debug nodes."""
+        """Whether any observer wants the output of debug nodes."""
         return any(getattr(observer, "hears_debug", True) for observer in self._observers)
 
     def observe(self, observer: Observer) -> Callable[[], None]:
-        """Hand every event to an observer; return what ends that.
+        """Pass every event to an observer; return an unsubscribe function.
 
-        An observer with an attribute ``hears_debug`` that is false gets debug messages only when
-        another one wants them.
+        An observer whose ``hears_debug`` is false gets debug messages only if another wants them.
         """
         self._observers = (*self._observers, observer)
 
@@ -103,7 +96,7 @@ class Reports:
         return forget
 
     def tell(self, event: Event) -> None:
-        """Hand an event to all observers; one that raises does not disturb the others."""
+        """Pass an event to all observers; an exception in one does not affect the others."""
         for observer in self._observers:
             try:
                 observer(event)
@@ -113,7 +106,7 @@ class Reports:
     def log(
         self, node: RunningNode | None, level: LogLevel, text: str, msg: Message | None = None
     ) -> None:
-        """Tell a line of the log."""
+        """Emit a log record."""
         id, name = (node.id, node.display_name) if node is not None else ("", "")
         msgid = str(msg.get("_msgid", "")) if msg is not None else ""
         origin = Origin.of(msg or (self.handled() if node is not None else None))
@@ -122,7 +115,7 @@ class Reports:
             logger.error("%s: %s (msg %s)", node or "run", text, msgid)
 
     def problem(self, problem: Problem) -> None:
-        """Tell the log why a node was left out."""
+        """Log why a node was left out."""
         if self.on_failure is not None:
             self.on_failure((problem.node,), problem.finding, None)
         name = display_name(problem.node, problem.name, problem.type)
@@ -132,7 +125,7 @@ class Reports:
             logger.error("%s", problem)
 
     def error(self, node: RunningNode, error: str | BaseException, msg: Message | None) -> None:
-        """Hand an error to the catch nodes in reach, or else to the log."""
+        """Pass an error to the catch nodes in scope, or else log it."""
         if self.tracer is not None:
             self.tracer.fail(node, error_text(error), msg)
         failed, node = node.id, self.routing.author(node)
@@ -185,7 +178,7 @@ class Reports:
             self.routing.status(node, shown)
 
     def count(self, node: RunningNode, amounts: Mapping[str, float]) -> None:
-        """Add to what a node has counted itself."""
+        """Add to a node's custom counters."""
         totals = node.measured().totals
         for name, amount in amounts.items():
             totals[name] = totals.get(name, 0) + amount
@@ -193,9 +186,9 @@ class Reports:
             self.tracer.count(node, amounts)
 
     def forget_status(self, node: RunningNode) -> None:
-        """Clear the status of a node that is removed or ends with a subflow instance.
+        """Clear the status of a node that is removed, or stops with its subflow instance.
 
-        As in Node-RED observers are told of each, and no status node hears of it.
+        As in Node-RED, observers are notified but status nodes are not.
         """
         self.statuses.pop(node.id, None)
         if self._observers:
@@ -203,7 +196,7 @@ class Reports:
 
 
 def _details(error: str | BaseException) -> dict[str, Any]:
-    """Return what an exception tells besides its text: code, cause, stack of foreign ones."""
+    """Return an exception's code, cause and stack; a `FlowError` must supply its own stack."""
     details: dict[str, Any] = {}
     if isinstance(error, BaseException):
         if not isinstance(error, FlowError):

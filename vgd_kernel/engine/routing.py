@@ -1,10 +1,10 @@
-"""Who hears of errors, status changes and completions: Node-RED's scopes.
+"""Routes errors, statuses and completions to catch, status and complete nodes.
 
-A catch, status or complete node hears the nodes of its own tab (or subflow instance): all of
-them, those that it names, or those of its group and of groups within. The nearest group comes
-first; an ``uncaught`` catch hears only what no other took. What nobody took inside a subflow
-instance goes to the flow around it, reported by the instance. Source: Node-RED, ``handleError``,
-``handleStatus`` and ``handleComplete`` in ``flows/Flow.js`` and ``flows/Subflow.js``.
+Such a node listens to its own tab or subflow instance: to all nodes, to those that it lists, or to
+its group and nested groups. The nearest group comes first. An ``uncaught`` catch node gets only
+errors that no other handled. Anything unhandled inside a subflow instance propagates to the
+enclosing flow, as a report of the instance. Source: Node-RED, ``handleError``, ``handleStatus`` and
+``handleComplete`` in ``flows/Flow.js`` and ``flows/Subflow.js``.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from vgd_kernel.model.node import Node
 from vgd_kernel.model.receipts import Receipt, route_behind
 
 MOST_CATCHES = 10
-"""How often one message may come back to the node that failed on it; Node-RED's number."""
+"""Node-RED's limit on how often one message may return to the node that failed on it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,16 +33,16 @@ class _Listener:
 
     @property
     def order(self) -> tuple[bool, bool]:
-        """Those with a scope first, uncaught ones last."""
+        """The sort key: scoped listeners first, ``uncaught`` ones last."""
         return (self.scope is None, self.uncaught and self.scope is None)
 
 
 class Routing:
-    """The listeners of a run.
+    """The catch, status and complete nodes of a run.
 
     Attributes:
-        completes: The complete nodes that listen to a node, by its id.
-        receipts: Who learns what became of the messages that it sent.
+        completes: The complete nodes that listen to each node, by its ID.
+        receipts: The nodes that want receipts for the messages that they send.
     """
 
     def __init__(
@@ -90,7 +90,7 @@ class Routing:
         return bool(self._statuses)
 
     def complete(self, node: RunningNode, msg: Message) -> None:
-        """Tell the complete nodes that a message is handled."""
+        """Notify the complete nodes that a message was handled."""
         self.receipts.tell(node, msg)
         for listener in self.completes.get(node.id, ()):
             told = clone(msg)
@@ -98,7 +98,7 @@ class Routing:
             self._hand(listener, told)
 
     def author(self, node: RunningNode) -> RunningNode:
-        """Return the node that an error belongs to: of a hidden one that which is wired to it."""
+        """Return the node to blame for an error: for a hidden node, the one wired to it."""
         config = node.plan.config
         if config is None or not config.spec.hidden:
             return node
@@ -115,19 +115,14 @@ class Routing:
         return count + 1 if isinstance(count, int) else 1
 
     def levels(self, node: RunningNode) -> int:
-        """Return how many flows are around a node: a tab, and subflow instances in it."""
+        """Return a node's nesting depth: its tab plus the enclosing subflow instances."""
         return sum(1 for _ in self._chain(node))
 
     def error(self, node: RunningNode, details: Mapping[str, Any], msg: Message) -> bool:
-        """Hand an error to the catch nodes.
+        """Pass an error to the catch nodes; return whether one handled it.
 
-        Args:
-            node: Where it happened.
-            details: ``message``, and ``stack`` or ``code`` when there are.
-            msg: The message that was being handled.
-
-        Returns:
-            Whether a catch node took it; none takes it the tenth time (`MOST_CATCHES`).
+        ``details`` has ``message``, and optionally ``stack`` or ``code``. No node catches the tenth
+        failure of a message (`MAX_CATCHES`).
         """
         self.receipts.tell(node, msg, str(details.get("message", "")))
         count = self.count_catches(node, msg)
@@ -162,13 +157,13 @@ class Routing:
         return handled
 
     def _hand(self, listener: RunningNode, msg: Message) -> None:
-        """Hand a message to a listener, at once as Node-RED does; without an id it gets one."""
+        """Deliver a message to a listener synchronously, as Node-RED does, adding a missing ID."""
         if not msg.get("_msgid"):
             msg["_msgid"] = self._new_id()
         listener.receive(msg)
 
     def status(self, node: RunningNode, status: Mapping[str, Any]) -> None:
-        """Tell the status nodes of a new status."""
+        """Notify the status nodes of a new status."""
         for chain in self._chains(node):
             for reporter, container in chain:
                 listeners = self._in_reach(self._statuses.get(container, []), reporter)
@@ -179,7 +174,7 @@ class Routing:
                     break
 
     def _chains(self, node: RunningNode) -> list[Iterator[tuple[RunningNode, str]]]:
-        """Return who reports: the node, or each user of a config node that is on no tab."""
+        """Return the reporting chain of a node, or of each user of a global config node."""
         config = node.plan.config
         if config is not None and config.spec.config and not node.plan.container:
             users = self._nodes.values()
@@ -187,7 +182,7 @@ class Routing:
         return [self._chain(node)]
 
     def _chain(self, node: RunningNode) -> Iterator[tuple[RunningNode, str]]:
-        """Yield who reports in which container: the node, then the instances around it."""
+        """Yield the node and then its enclosing instances, each with its container."""
         reporter: RunningNode | None = node
         while reporter is not None:
             container = reporter.plan.container
@@ -197,7 +192,7 @@ class Routing:
             reporter = self._nodes.get(container) if is_instance else None
 
     def _in_reach(self, listeners: list[_Listener], reporter: RunningNode) -> list[_Listener]:
-        """Return the listeners that hear a node, nearest group first."""
+        """Return the listeners whose scope includes a node, nearest group first."""
         around = []
         group = self._flow.groups.get(reporter.group)
         while group is not None and group["id"] not in around:
@@ -216,7 +211,7 @@ class Routing:
 
 
 def _completes_beside(source: RunningNode | None, listener: RunningNode) -> bool:
-    """Tell whether a node stands beside a listener; a subflow instance never completes."""
+    """Return whether a node is in a listener's container; subflow instances never complete."""
     if source is None or source.plan.config is None:
         return False
     return source.plan.container == listener.plan.container
@@ -244,20 +239,19 @@ def _uses(user: RunningNode, config: RunningNode) -> bool:
 
 
 class Receipts:
-    """Who gets receipts from whom, for the present wires; see `vgd_kernel.model.receipts`.
+    """Routes receipts for the current wires; see `vgd_kernel.model.receipts`.
 
     Attributes:
-        is_used: Some node asks for them, so other wires make another table.
+        is_used: A node wants receipts, so this table must be rebuilt when wires change.
     """
 
     def __init__(self, nodes: Mapping[str, RunningNode]) -> None:
-        """Begin without a hearer."""
         self.is_used = False
         self._nodes = nodes
         self._hearers: dict[str, list[tuple[RunningNode, bool]]] = {}
 
     def add(self, hearer: RunningNode) -> frozenset[str]:
-        """Take a node that asks for receipts; return the nodes that must say when they are done."""
+        """Register a node that wants receipts; return the nodes that must report completion."""
         self.is_used = True
         route = route_behind(hearer.id, self._receivers)
         for id in route.nodes:
@@ -269,7 +263,7 @@ class Receipts:
         return [(to, self._nodes[to].plan.config) for to in wired]
 
     def tell(self, node: RunningNode, msg: Message, error: str | None = None) -> None:
-        """Tell that a node has finished with a message, or has failed on it."""
+        """Send receipts for a message that a node has completed or failed on."""
         for hearer, is_end in self._hearers.get(node.id, ()):
             handler: Any = hearer.handler
             if handler is not None and (is_end or error is not None):

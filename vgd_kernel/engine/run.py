@@ -1,4 +1,4 @@
-"""A flow that runs in this process."""
+"""`Run`, a flow that runs in this process, with its options and `start`."""
 
 from __future__ import annotations
 
@@ -83,24 +83,24 @@ from vgd_kernel.model.tracing import Tracing
 _LOOK_S = 0.02
 
 _BATCH = 256
-"""Ids that are drawn at once: 30 ns each, against 250 ns one by one."""
+"""The number of IDs generated per batch: 30 ns each, compared with 250 ns one by one."""
 
 
 class Run:
-    """A flow that runs in this process; made by `start`. All methods on the loop that started it.
+    """A flow that runs in this process; created by `start`. Use it only on that event loop.
 
     Attributes:
-        id: Fresh id of this run.
-        options: What it was started with.
-        hooks: Functions that see each message on its way; see `vgd_kernel.model.hooks`.
+        id: The unique ID of this run.
+        options: The options that it was started with.
+        hooks: Functions that see each message in transit; see `vgd_kernel.model.hooks`.
         debugger: Breakpoints and stepping.
-        tracer: Records the ways of sampled messages.
+        tracer: Records the paths of sampled messages.
         burst_end: Finds the last messages of a burst.
-        meter: Reads its counters for the metrics.
-        document: What runs; nobody may change it.
+        meter: Reads the counters for monitoring.
+        document: The running document, which must not be modified.
         registry: The node types.
-        on_deployed: Are called with each document that `deploy` has put in place.
-        on_halt: Are called once when it begins to stop, while its nodes still run.
+        on_deployed: Called with each document that `deploy` has applied.
+        on_halt: Called once when the run begins to stop, while its nodes still run.
     """
 
     hooks: Hooks
@@ -111,11 +111,7 @@ class Run:
     def __init__(
         self, plan: Plan, document: FlowDocument, registry: Registry, options: RunOptions
     ) -> None:
-        """Compile the wires of a plan; no node is started.
-
-        The document, of which the plan was made, is changed by nobody any more; it and the registry
-        are for later deployments.
-        """
+        """Wire a plan without starting its nodes; ``document`` must no longer be modified."""
         loop = asyncio.get_running_loop()
         clock = options.clock or LoopClock(loop)
         rng = random.Random(options.seed)  # noqa: S311 - ids of messages, not secrets
@@ -156,7 +152,7 @@ class Run:
             options.keeper.begin(self._world.contexts)
 
     def _make_queue(self, plan: Plan, ids: Iterator[str], call_soon: Callable[..., Any]) -> None:
-        """Make the queue, its bounds, and what is known of where messages come from."""
+        """Create the scheduler, the queue limits and the lineage tracker."""
         options = self.options
         self._limits = Limits(
             plan.flow,
@@ -184,7 +180,7 @@ class Run:
     def _make_world(
         self, plan: Plan, clock: Clock, rng: random.Random, activity: Activity
     ) -> World:
-        """Make the nodes, not started, and what they share."""
+        """Create the nodes, not yet started, and the services that they share."""
         options = self.options
         self._nodes = {
             id: RunningNode(node, self._scheduler.inbox()) for id, node in plan.nodes.items()
@@ -224,7 +220,7 @@ class Run:
         )
 
     def _let_look_in(self, clock: Clock) -> None:
-        """Make what sees messages on their way: hooks, breakpoints and the tracer."""
+        """Create the hooks, the debugger and the tracer."""
         reports, tracing = self._world.reports, self.options.services.get(Tracing)
         reports.handled = self._lineage.handled
         self.tracer = Tracer(self.options.name, tracing, self._nodes, clock, self._hooks_changed)
@@ -276,19 +272,19 @@ class Run:
         strict: bool | None = None,
         planned: PlannedDeployment | None = None,
     ) -> Deployed:
-        """Run another document from now on; only what it changes is restarted.
+        """Switch to another document, restarting only the affected nodes.
 
-        Taps and counters stay with the nodes that have the same id.
+        Nodes with the same ID keep their taps and counters.
 
         Args:
-            document: Read once.
-            kind: ``full`` restarts every node, ``flows`` those that changed and all that are
-                wired to these, ``nodes`` only those that changed.
-            strict: Refuse a document with an error; as the options say when absent.
-            planned: What `plan` returned for the same arguments, if that was called.
+            document: The new flow, which is read once.
+            kind: ``full`` restarts every node, ``flows`` the changed nodes and all that are wired
+                to them, ``nodes`` only the changed nodes.
+            strict: Reject a document with an error; defaults to the run's option.
+            planned: The result of `plan` for the same arguments, if that was called.
 
         Raises:
-            FlowInvalidError: Strict, and there is an error; nothing was changed.
+            FlowInvalidError: In strict mode, the document has an error; nothing was changed.
             PlatformError: The run has stopped.
         """
         async with self._deployer.lock:
@@ -316,7 +312,7 @@ class Run:
             return deployed
 
     def _hooks_changed(self) -> None:
-        """Begin or end to tell hooks and the tracer of messages."""
+        """Turn interception on or off, according to the hooks and the tracer."""
         interception, reports = self._interception, self._world.reports
         reports.completed = interception.complete if self.hooks else None
         reports.tracer = self.tracer if self.tracer.is_on else None
@@ -344,13 +340,10 @@ class Run:
     def tap(
         self, node_id: str, callback: Tap, *, takes_deferred: bool = False
     ) -> Callable[[], None]:
-        """Call back with every message that is delivered to a node, before the node handles it.
+        """Call back with every message delivered to a node; return a function that stops this.
 
-        The message is the node's own: clone it to keep it. With ``takes_deferred``, its payload may
-        be a table that is not computed yet (`model.deferred`).
-
-        Returns:
-            What ends the tap.
+        The callback runs before the node, and must clone the message to retain it. With
+        ``takes_deferred``, the payload may be a table that is not computed yet (`model.deferred`).
 
         Raises:
             UnknownNodeError: No such node runs.
@@ -400,7 +393,7 @@ class Run:
     def observe_nodes(
         self, connected: Callable[[RunningNode], None], failed: OnFailure
     ) -> Callable[[], None]:
-        """Report each node, now and whenever it gets ports, and each error; return what ends that.
+        """Report each node, now and when it gets ports, and each error; return an unsubscriber.
 
         A run has one such observer, which may set `Port.observe` and ``RunningNode.on_given``.
         """
@@ -415,22 +408,21 @@ class Run:
         return forget
 
     def answer_calls(self, caller: str, answer: Answer) -> None:
-        """Hand what *link out* nodes give back to a caller that is no node to ``answer``.
+        """Pass the messages that *link out* nodes return to a caller that is not a node.
 
-        Args:
-            caller: What the call names as its node in ``_linkSource``.
-            answer: Takes the id of the call and the message.
+        ``caller`` is the node ID in the call's ``_linkSource``. ``answer`` gets the call's ID and
+        the message.
         """
         self._world.links.register(caller, answer)
 
     @property
     def contexts(self) -> Contexts:
-        """The context stores and node states, for what shows or changes them from outside."""
+        """The context stores and node states, for inspection and editing from outside."""
         return self._world.contexts
 
     @cached_property
     def repairs(self) -> Repairs:
-        """What can be done to it without another document."""
+        """The operations that repair the run without a deployment."""
         return Repairs(self._world, self._starter, self._scheduler, self._deployer)
 
     # taking messages from outside
@@ -466,7 +458,7 @@ class Run:
             node.on_given((msg,))
 
     def send_all(self, node_id: str, msgs: Sequence[Message]) -> None:
-        """Hand messages to a node's input, for a fraction of the price of `send`.
+        """Deliver messages to a node's input, at a fraction of the cost of `send`.
 
         Args:
             node_id: Id of the node.
@@ -482,7 +474,7 @@ class Run:
             node.on_given(msgs)
 
     def inject(self, node_id: str, msg: Message) -> None:
-        """Hand a message to a node as a person does.
+        """Deliver a message to a node on behalf of a user.
 
         An inject node sends its own message, overridden by the properties of ``msg``. Every other
         node, with or without a button, receives ``msg`` as it would over a wire.
@@ -496,7 +488,7 @@ class Run:
         self.send(node_id, msg)
 
     def uncount(self, node_id: str) -> None:
-        """Take back that a node received a message: a hook held it back, and it never came.
+        """Decrement a node's received count for a message that a hook blocked.
 
         Raises:
             UnknownNodeError: No such node runs.
@@ -512,23 +504,23 @@ class Run:
         await self._limits.room(self._node(node_id).plan.container)
 
     def load(self, node_id: str) -> Load:
-        """Return what waits in the flow of a node, and who must know when that is too much.
+        """Return the backlog and backpressure state of a node's flow.
 
         Raises:
             UnknownNodeError: No such node runs.
         """
         return self._limits.of(self._node(node_id).plan.container)
 
-    # looking, which changes nothing
+    # read-only inspection
 
     @property
     def problems(self) -> tuple[Problem, ...]:
-        """What was left out, and why; and which input files are missing."""
+        """The problems of the flow, including left-out nodes and missing input files."""
         left_out = (p for problems in self._starter.left_out.values() for p in problems)
         return (*self._world.plan.problems, *left_out, *self._folder.problems)
 
     def reasons(self, node_id: str) -> tuple[Problem, ...]:
-        """Return why a node did not start and drops its messages; nothing when it takes them."""
+        """Return why a node did not start and drops its messages; empty if it is running."""
         if node_id in self._nodes:
             return self._starter.left_out.get(node_id, ())
         return diagnosis.left_out(self._world).get(node_id, ())
@@ -550,7 +542,7 @@ class Run:
             await asyncio.sleep(_LOOK_S)  # a first message ends a start too, and has no event
 
     async def wait_listening(self) -> None:
-        """Wait until core nodes in Node-RED's runtime have their ports, as Python's do at once."""
+        """Wait until core nodes in Node-RED's runtime listen; Python's do so at startup."""
         await self._starter.hosts.wait_listening()
 
     async def ask_packages(self, method: str, path: str, body: str = "", type: str = "") -> Any:
@@ -569,12 +561,12 @@ class Run:
 
     @property
     def node_count(self) -> int:
-        """How many nodes run."""
+        """The number of running nodes."""
         return len(self._nodes)
 
     @property
     def queued(self) -> int:
-        """How many messages (and due timers) wait in the queue."""
+        """The number of queued messages and due timers."""
         return self._scheduler.pending
 
     @cached_property
@@ -584,7 +576,7 @@ class Run:
 
     @property
     def after_handled(self) -> AfterHandled:
-        """Call when messages, and all that came of them, are handled; see `Barriers.after`."""
+        """Calls back once messages and all their effects are handled; see `Barriers.after`."""
         return self._barriers.after
 
     @property
@@ -594,16 +586,16 @@ class Run:
 
     @property
     def handled(self) -> int:
-        """How many messages (and due timers) were handled in all."""
+        """The total number of messages and timers handled."""
         return self._scheduler.handled - self._barriers.passed - self.burst_end.passed
 
     @property
     def commons(self) -> Commons:
-        """What nodes share and offer, the streams that they write, and work to give up."""
+        """The objects, endpoints, streams and cancellable work that the nodes share."""
         return self._world.commons
 
     def observe(self, observer: Observer) -> Callable[[], None]:
-        """Hand every event of the run to an observer; return what ends that."""
+        """Pass every event of the run to an observer; return an unsubscribe function."""
         return self._world.reports.observe(observer)
 
     @property
@@ -612,12 +604,12 @@ class Run:
         return self._world.plan.flow.containers
 
     def engines(self) -> dict[str, TabEngine]:
-        """Return what runs each tab, and why; nothing if Python runs them all."""
+        """Return each tab's engine and the reason; empty if Python runs all tabs."""
         islands = self._starter.hosts.islands
         return islands.engines(self._world.plan) if islands.reasons else {}
 
     def plan_of(self, node_id: str) -> NodePlan | None:
-        """Return what was planned for a node, None when it does not run."""
+        """Return a node's plan, or None if it is not running."""
         node = self._nodes.get(node_id)
         return None if node is None else node.plan
 
@@ -634,11 +626,11 @@ class Run:
         }
 
     def seen_by(self, id: str) -> Any:
-        """Return a preview of a message that came to a node lately; None when there is none."""
+        """Return a preview of a message that a node received recently, or None."""
         return self._metrics.seen_by(id)
 
     def tally(self) -> Tally:
-        """Return counts for who looks at them again and again, until it is closed."""
+        """Return a tracker for polling the counters cheaply; close it when done."""
         return Tally(self._world, self._scheduler, self._starter.owner)
 
     def metrics(
@@ -646,11 +638,9 @@ class Run:
         ids: Iterable[str] | None = None,
         counts: Mapping[str, NodeCounters] | None = None,
     ) -> dict[str, NodeMetrics]:
-        """Return counts, rates, durations, sizes and shares of time of nodes (all), by id.
+        """Return the metrics of the given nodes, or of all, by ID.
 
-        Args:
-            ids: Of which nodes; all when absent.
-            counts: The counts of now, of who has them; looked up when absent.
+        Pass ``counts`` if the current counters are already known.
         """
         return self._metrics.of_nodes(ids, counts)
 
@@ -659,7 +649,7 @@ class Run:
         return self._world.contexts.snapshot()
 
     def accounting(self) -> dict[str, FlowAccount]:
-        """Return what each tab takes of memory and time, by id."""
+        """Return the memory and CPU usage of each tab, by ID."""
         return account(self._world, self._scheduler.waiting())
 
     def record(self, *, limit: int = 10_000) -> Recorder:
@@ -667,7 +657,7 @@ class Run:
         return Recorder(self.hooks, self._nodes, self._world.contexts, self._world.clock, limit)
 
     def lineage(self, msgid: str) -> tuple[Ancestor, ...]:
-        """Return from which messages and nodes an id comes: itself, its parent, and so on."""
+        """Return the origins of a message ID, its parent, and so on."""
         return self._lineage.of(msgid)
 
     def statuses(self) -> dict[str, StatusChanged]:
@@ -675,29 +665,19 @@ class Run:
         return dict(self._world.reports.statuses)
 
     async def idle(self, timeout_s: float | None = None) -> bool:
-        """Wait until nothing goes on any more without somebody who does something.
+        """Wait until the run has no work left without outside input; return False on timeout.
 
-        What is queued or running counts, and what a node holds for a time (delay, rate limit,
-        trigger, a join with a timeout): it is due. What is held until other messages come (half a
-        group of a join) or until a person lets it go (a breakpoint) does not count, nor does what
-        is repeated for ever (an inject interval) or comes from outside.
-
-        Args:
-            timeout_s: Longest wait; None: as long as it takes.
-
-        Returns:
-            False when the time was over first.
+        Work includes queued and running messages, and those held for a time (delay, rate limit,
+        trigger, a join with a timeout). It excludes messages that wait for other messages (an
+        incomplete join) or for a user (a breakpoint), repeating timers (an inject interval) and
+        external input.
         """
         return await self._starter.hosts.wait_idle(timeout_s)
 
     async def settled(self, timeout_s: float | None = None) -> bool:
-        """Wait until nothing is queued or running; timers may be due (virtual time stands still).
+        """Wait until nothing is queued or running, ignoring timers; return False on timeout.
 
-        Args:
-            timeout_s: Longest wait; None: as long as it takes.
-
-        Returns:
-            False when the time was over first.
+        Virtual time does not advance.
         """
         return await self._world.activity.wait_settled(timeout_s)
 
@@ -717,9 +697,9 @@ class Run:
         await self._world.activity.cancel(timeout_s)
 
     async def stop(self) -> None:
-        """Cancel timers and tasks, close the nodes; at most `STOP_LIMIT_S`.
+        """Cancel timers and tasks and close the nodes, within `STOP_LIMIT_S`.
 
-        What does not end in time is named in the log and left behind. Harmless when stopped.
+        Whatever does not finish in time is logged and abandoned. Calling this again is harmless.
         """
         if self._stopping:
             await self._stopped.wait()
@@ -742,7 +722,7 @@ class Run:
         self._stopped.set()
 
     async def _keep(self) -> None:
-        """Write what is to outlive the run, then close what was opened for it."""
+        """Persist the state and the contexts, then close the run's resources."""
         try:
             if self.options.keeper is not None:
                 await self.options.keeper.end()
@@ -754,35 +734,33 @@ class Run:
 
 @dataclass(frozen=True, slots=True)
 class RunOptions:
-    """Choices of one run.
+    """The options of one run.
 
     Attributes:
-        name: Name of the run in logs, may be empty.
-        strict: Refuse to start anything when a type is unknown or a config is bad.
-        services: Protocol of `vgd_kernel.model.services` to its implementation.
+        name: The run's name in logs; may be empty.
+        strict: Refuse to start if a type is unknown or a config is invalid.
+        services: The implementation of each protocol of `vgd_kernel.model.services`.
         environment: The process environment that nodes see.
-        global_context: First values of the global context.
+        global_context: The initial values of the global context.
         node_time_limit_s: Seconds after which a synchronous handler is interrupted; None: never.
-        queue_limit: Messages that may wait in each flow (tab) that does not say so itself.
-        queue_policy: What happens to a flow with more; see `vgd_kernel.model.limits`.
-        most_queued: Messages that may wait in all flows together. When there are more, the flow
-            with the most is given up, and its node with the longest queue fails.
-        lineage: Message ids whose origin is remembered (`Run.lineage`), the newest.
-        hooks: ``NAME`` or ``NAME.LABEL`` to a function; see `vgd_kernel.model.hooks`.
-        clock: The loop's own clock when absent; a virtual one in tests.
-        seed: Seed of ids and random numbers; None: unpredictable.
-        context_stores: Names of context stores and what keeps them; None keeps one in memory
-            alone. Without any there is one, in memory.
-        default_store: Name of the store that is used where none is named; the first when empty.
-        snapshot: Result of `Run.snapshot` to go on from.
-        keeper: Keeps states and memory contexts beyond the run; what it kept before is gone on
-            from, in place of ``snapshot``.
-        observer: Gets every event of the run, those of the start included.
-        one_by_one: Take none of the shortcuts of `vgd_kernel.engine.order`: the same, but slower.
-        counts_by_deploy: The meter notes all counts at each deployment: 10 ms for 1,000 nodes.
-        prepare: Called with the run before its nodes start, to look at it from the beginning.
-        on_stopped: Awaited when the run has stopped: closes what was opened for it.
-        folder: Where relative paths start; the process's working directory when absent.
+        queue_limit: The queue limit of each flow (tab) that does not set its own.
+        queue_policy: The policy for a flow over its limit; see `vgd_kernel.model.limits`.
+        most_queued: The queue limit of all flows together. Above it, the fullest flow's messages
+            are dropped, and its node with the longest queue fails.
+        lineage: The number of recent message IDs whose origin is remembered (`Run.lineage`).
+        hooks: Hook functions by ``NAME`` or ``NAME.LABEL``; see `vgd_kernel.model.hooks`.
+        clock: A virtual clock for tests; defaults to the loop's clock.
+        seed: The seed for IDs and random numbers; None makes them unpredictable.
+        context_stores: The backend of each store (None for memory); defaults to one memory store.
+        default_store: The name of the default store; the first one if empty.
+        snapshot: A result of `Run.snapshot` to resume from.
+        keeper: Persists states and memory contexts; its saved data overrides ``snapshot``.
+        observer: Gets every event of the run, including those during startup.
+        one_by_one: Disable the shortcuts of `vgd_kernel.engine.order`: same results, but slower.
+        counts_by_deploy: The meter records all counts at each deployment: 10 ms for 1,000 nodes.
+        prepare: Called with the run before its nodes start, to observe it from the beginning.
+        on_stopped: Awaited when the run has stopped, to close its resources.
+        folder: The base of relative paths; defaults to the process's working directory.
     """
 
     name: str = ""

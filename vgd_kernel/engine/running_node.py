@@ -1,4 +1,4 @@
-"""A node of a run: its plan, its compiled input and outputs, its counts."""
+"""A running node: its plan, compiled input and outputs, and counters."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ OutputTap = Callable[[int, Sequence[Message]], None]
 """Takes the number of an output and messages that have just left it."""
 
 Refuse = Callable[[str, Message], None]
-"""Takes a message for the node with an id, which does not run."""
+"""Takes the ID of a node that is not running, and a message for it."""
 
 Nodes = Mapping[str, "RunningNode"]
 """Running nodes by id."""
@@ -36,7 +36,20 @@ def _knows_senders(cls: Any) -> bool:
 
 
 class RunningNode:
-    """A node of a run; it stays the same object, with the same input, when it is restarted."""
+    """A node of a run. It remains the same object, with the same inbox, across restarts.
+
+    Attributes:
+        extra: The number of messages that did not arrive over a current wire.
+        from_former_wires: The part of ``extra`` that arrived over earlier wires.
+        handler: The result of the node's ``start``; None until it has started.
+        target: The handler with its wrappers; None until the node has started.
+        ports: Empty until the node is connected, which is deferred for a lazy start.
+        sent_before: The counts of its earlier ports.
+        fire: The inbox for its due timers.
+        samples: None until something has been measured.
+        refuse: If set, takes the messages sent to the plan's dead ends.
+        on_given: If set, sees the messages that arrive without a wire.
+    """
 
     __slots__ = (
         "errors", "extra", "fire", "from_former_wires", "handler", "id", "inbox", "on_given",
@@ -45,16 +58,6 @@ class RunningNode:
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
-        """Take a plan and the input made for it; it has no ports yet.
-
-        In a new node ``errors`` and ``extra`` (messages that came over no present wire) are 0;
-        ``handler``, what its ``start`` returned, and ``target``, what that is wrapped in, are None
-        until it has started; ``ports`` are there when it is connected, which a node that starts
-        late is not; ``sent_before`` counts what former ports sent; ``fire`` takes timers that are
-        due; ``samples`` is None until something of it was measured; ``refuse``, if it is set,
-        takes what is sent to the plan's dead ends; ``on_given``, if it is set, sees the messages
-        that come over no wire; ``from_former_wires`` is the rest of ``extra``.
-        """
         self.plan = plan
         self.id = plan.id
         self.inbox = inbox
@@ -74,26 +77,23 @@ class RunningNode:
 
     @property
     def type(self) -> str:
-        """Type of the node."""
         return self.plan.type
 
     @property
     def name(self) -> str:
-        """Name of the node, may be empty."""
         return self.plan.name
 
     @property
     def display_name(self) -> str:
-        """What logs and errors call the node."""
+        """The node's name in logs and errors."""
         return display_name(self.id, self.name, self.type)
 
     @property
     def group(self) -> str:
-        """Id of the innermost group around it, may be empty."""
         return self.plan.group
 
     def connect(self, nodes: Nodes, scheduler: Scheduler) -> None:
-        """Compile the output ports; in a restarted node new ones, which go on counting."""
+        """Compile the output ports; after a restart they continue the earlier counts."""
         self.ports = tuple(
             scheduler.port(self._inboxes(self.plan, index, nodes), count)
             for index, count in enumerate(self.sent[: len(self.plan.wires)])
@@ -109,24 +109,21 @@ class RunningNode:
 
     @property
     def sent(self) -> tuple[int, ...]:
-        """How many messages were sent, per port."""
+        """The number of messages sent, per port."""
         if self.ports:
             return tuple(port.sent for port in self.ports)
         count = len(self.plan.wires)
         return (*self.sent_before[:count], *[0] * (count - len(self.sent_before)))
 
     def disconnect(self, nodes: Nodes) -> None:
-        """Drop what it sends from now on; those it was wired to keep their counts."""
+        """Drop the node's future output; its receivers keep their counts."""
         self._rewire(nodes, None, nodes)
         self.sent_before, self.ports = self.sent, ()
 
     def rewire(self, plan: NodePlan, before: Nodes, nodes: Nodes) -> None:
-        """Take a plan with other wires while it goes on.
+        """Switch the running node to a plan with different wires, ignoring any added ports.
 
-        Args:
-            plan: The plan; ports that the node did not start with are left out.
-            before: The running nodes of the present plan, by id.
-            nodes: Those of the new plan.
+        ``before`` and ``nodes`` are the running nodes of the old and the new plan.
         """
         self._rewire(before, plan, nodes)
         self.plan = plan
@@ -152,22 +149,22 @@ class RunningNode:
         return SignedInbox(self.inbox, sender) if _knows_senders(cls) else self.inbox
 
     def receive(self, item: Any) -> None:
-        """Handle a message that came over no wire, at once, as Node-RED's ``node.receive`` does."""
+        """Handle a message synchronously, without a wire, like Node-RED's ``node.receive``."""
         self.extra += 1
         if self.on_given is not None:
             self.on_given((item,))
         self.inbox.target(item)
 
     def measured(self) -> Samples:
-        """Return its samples, made when there are none."""
+        """Return the node's samples, creating them if necessary."""
         if self.samples is None:
             self.samples = Samples()
         return self.samples
 
     def source(self) -> dict[str, Any]:
-        """Return what tells who this is in messages of errors, statuses and completions.
+        """Return the ``source`` object of the node's error, status and completion messages.
 
-        An empty name is left out, as in Node-RED, but for classes that set ``shows_empty_name``.
+        As in Node-RED an empty name is omitted, unless the class sets ``shows_empty_name``.
         """
         plan = self.plan
         shown = plan.name or (
@@ -177,22 +174,20 @@ class RunningNode:
         return {"id": self.id, "type": self.type, **named}
 
     def __str__(self) -> str:
-        """Return the node as error texts name it."""
+        """Return the node's description for error messages."""
         return f"node {name_and_type(self.display_name, self.type)}"
 
 
-# Wires that tell who sent a message, for nodes whose wires mean different things: a join.
-#
-# A node type asks for it by ``knows_senders: ClassVar[bool] = True``. Other wires pay nothing.
-
-
 class SignedInbox(Inbox):
-    """The end of one wire: hands messages to a node's inbox with the sender's id in them."""
+    """The end of one wire, which adds the sender's ID to each message.
+
+    A node type whose wires have different meanings, such as a join, opts in with ``knows_senders:
+    ClassVar[bool] = True``. Other wires pay nothing.
+    """
 
     __slots__ = ("_inbox", "_sender")
 
     def __init__(self, inbox: Inbox, sender: str) -> None:
-        """Take the node's inbox, and the id of the node at the other end of the wire."""
         self._inbox = inbox
         self._sender = sender
 
@@ -203,12 +198,12 @@ class SignedInbox(Inbox):
 
     @property
     def deliver(self) -> Callable[[Any], None]:
-        """What queues one message for the node."""
+        """The function that queues one message for the node."""
         return lambda msg: self._inbox.deliver({**msg, SENDER: self._sender})
 
     @property
     def target(self) -> Target:
-        """What hands one message to the node at once."""
+        """The function that passes one message to the node synchronously."""
         return lambda msg: self._inbox.target({**msg, SENDER: self._sender})
 
 
@@ -218,7 +213,6 @@ class DeadEnd(Inbox):
     __slots__ = ("_refuse",)
 
     def __init__(self, refuse: Target) -> None:
-        """Take what gets the messages."""
         self._refuse = refuse
 
     @property
@@ -228,7 +222,7 @@ class DeadEnd(Inbox):
 
     @property
     def deliver(self) -> Callable[[Any], None]:
-        """What takes one message, at once."""
+        """The function that rejects one message synchronously."""
         return self._refuse
 
     @property

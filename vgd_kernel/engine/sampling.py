@@ -1,17 +1,15 @@
-"""How long handlers take and how large messages are: measured on samples of the queue.
+"""Samples handler durations and message sizes from the queue.
 
-Two looks at the clock cost as much as a hop, so the scheduler does not time every delivery. It
-hands one chunk about every `INTERVAL_S` to `Sampler.timed`, which times at most `MOST_TIMED`
-deliveries of it (the others come in the next chunk). A run with fewer than some 6,000 deliveries
-a second is measured completely, a busy one in random samples: 64 of some 100,000 deliveries at 10
-million a second.
-The chunk that is timed is the one *after* the interval is over, and the interval is random, so
-that neither slow nodes nor the first ones of a burst are preferred. The first deliveries of a run
-are timed too.
+Reading the clock twice costs as much as a hop, so not every delivery is timed. About every
+`INTERVAL_S`, the scheduler passes one chunk to `Sampler.timed`, which times at most `MAX_TIMED`
+deliveries (the rest move to the next chunk). A run below about 6,000 deliveries per second is
+measured completely; at 10 million per second, 64 of about 100,000 deliveries are.
 
-What a node's handlers cost in all is estimated from the samples: a timed chunk stands for all
-deliveries since the one before. The time that the queue was worked on is known exactly
-(`Scheduler.busy_s`).
+The interval is random and the chunk *after* it is timed, so that neither slow nodes nor the start
+of a burst are overrepresented. A run's first deliveries are also timed.
+
+A node's total cost is extrapolated: a timed chunk represents all deliveries since the previous one.
+The total time spent on the queue is exact (`Scheduler.busy_s`).
 """
 
 from __future__ import annotations
@@ -31,11 +29,11 @@ INTERVAL_S = 0.01
 """Mean time between two timed chunks: 60 us of work each, so 0.6 % of a core at most."""
 
 MOST_SHARE = 0.005
-"""Share of a core that keeping the figures may take: in flows whose nodes have rested for long,
-all of them lie outside of the processor's caches and cost five times as much."""
+"""The share of a core that recording samples may use. After nodes have long been idle, their
+samples are out of the CPU caches and cost five times as much."""
 
 _ALL_UNTIL = 256
-"""Deliveries at the start of a run that are all timed, so that a short run has figures too."""
+"""This many first deliveries are all timed, so that a short run has metrics too."""
 
 MOST_TIMED = 64
 """Deliveries of one chunk that are timed."""
@@ -45,28 +43,27 @@ _MEASURED_EACH = 16
 """The first 4 messages of a timed chunk are measured, and then each 16th."""
 
 SEEN_EVERY_S = 10.0
-"""Of the measured messages one per node and this time is kept as a preview, for the editor, which
-completes their fields: 20 us each, so 1,000 busy nodes take 0.2 % of a core."""
+"""The interval at which one measured message per node is saved as a preview, for field completion
+in the editor: 20 us each, so 1,000 busy nodes take 0.2 % of a core."""
 
 
 class Samples:
-    """What was measured of one node.
+    """The measurements of one node.
 
     Attributes:
-        times: Durations of its handlers; of a handler that waits, from the message to its end.
-        waits: The handler is asynchronous: who runs it adds the times.
-        cpu_s: Estimated seconds that the queue spent on the node.
-        sized: How many messages were measured.
-        bytes: Their size in sum, in bytes.
-        seen: Preview of one of them (`model.preview`), as it came; None when there are none.
-        seen_s: When that was, in seconds of `perf_counter`.
-        totals: What the node has counted itself, by name.
+        times: Handler durations; an asynchronous handler is timed until it completes.
+        waits: The handler is asynchronous, so its wrapper records the durations.
+        cpu_s: The estimated seconds that the queue spent on the node.
+        sized: The number of messages measured.
+        bytes: Their total size.
+        seen: A preview of one of them as it arrived (`model.preview`), or None.
+        seen_s: The `perf_counter` time of that preview.
+        totals: The node's custom counters, by name.
     """
 
     __slots__ = ("bytes", "cpu_s", "seen", "seen_s", "sized", "times", "totals", "waits")
 
     def __init__(self) -> None:
-        """Start with nothing."""
         self.times = Histogram()
         self.waits = False
         self.cpu_s = 0.0
@@ -86,23 +83,18 @@ class Sampler:
     """Times chunks of one queue.
 
     Attributes:
-        due_s: Time of `perf_counter` from when on the next chunk is to be timed.
+        due_s: The `perf_counter` time after which the next chunk is timed.
     """
 
     def __init__(self, find: Callable[[Target], Samples | None]) -> None:
-        """Take what finds the samples of the node that a target belongs to."""
+        """``find`` returns the samples of the node that owns a target."""
         self._find = find
         self._rng = random.Random()  # noqa: S311 - no secret; not the program's own numbers
         self._handled = 0
         self.due_s = 0.0
 
     def timed(self, pairs: Iterable[tuple[Target, Any]], handled: int) -> Iterator[Any]:
-        """Yield pairs and measure what happens between them.
-
-        Args:
-            pairs: Targets and what they are called with.
-            handled: Deliveries of the queue so far.
-        """
+        """Yield (target, item) pairs and time each; ``handled`` counts all earlier deliveries."""
         taken: list[tuple[Target, float, int]] = []
         offset = self._rng.randrange(_MEASURED_EACH)
         try:

@@ -1,24 +1,23 @@
-"""The hot path: one queue of (target, message) pairs, drained in order on the event loop.
+"""The scheduler's hot path: one queue of (target, message) pairs, drained on the event loop.
 
 A target is the plain callable that a node's ``start`` returned. A port is a closure over the
-*inbox* of the node that it is wired to, so a hop is one call of the target and one ``extend``
-of the queue: no task, no coroutine, no lock, no look-up. Three tricks keep it that small:
+*inbox* of the node that it is wired to, so a hop is one call of the target and one ``extend`` of
+the queue: no task, coroutine, lock or lookup. Three techniques keep it that small:
 
-* The queue is a flat list, ``[target, msg, target, msg, ...]``. It is iterated while it grows;
-  the consumed front is cut off once per slice. Measured on two cores with Python 3.11: 14 M
-  hops/s, against 8 M with ``deque.popleft``. A pair is added by one ``extend``, which nothing
-  can interrupt half-way.
-* All ports to a node share one closure cell that holds its target (`ports`).
-* All ports share the cell ``extend``. While a slice runs it is ``queue.extend``; between
-  slices it also wakes the scheduler. So code that sends from a task, a timer or a foreign
-  callback starts a slice, and a node inside a slice pays nothing for that.
+* The queue is a flat list, ``[target, msg, target, msg, ...]``. It is iterated while it grows, and
+  the consumed front is deleted once per slice. Measured on two cores with Python 3.11: 14 M hops/s,
+  against 8 M with ``deque.popleft``. A pair is added by one atomic ``extend``.
+* All ports wired to a node share one closure cell that holds its target (`ports`).
+* All ports share the cell ``extend``. During a slice it is ``queue.extend``; between slices it also
+  wakes the scheduler. Sending from a task, timer or external callback therefore starts a slice, and
+  sending inside a slice pays nothing for that.
 
-The closures are made from templates, whose cells are given by hand (`closures`): a third of
-the memory of nested functions, and their counts can be read from outside.
+The closures are built from templates with explicit cells (`closures`). They use a third of the
+memory of nested functions, and their counts can be read from outside.
 
-A slice ends after `SLICE_S`, then the loop breathes. The clock is read once per chunk of
-messages; chunks shrink while nodes are slow, so that a slow node cannot hold the loop for
-more than a few of its own messages. Now and then a chunk is timed (`sampling`).
+A slice yields to the event loop after `SLICE_S`. The clock is read once per chunk of messages.
+Chunks shrink while nodes are slow, so a slow node cannot block the loop for more than a few of its
+messages. Some chunks are timed (`sampling`).
 """
 
 from __future__ import annotations
@@ -39,30 +38,30 @@ from vgd_kernel.engine.watchdog import Interrupted, Watch
 from vgd_kernel.model.message import clone
 
 SLICE_S = 0.005
-"""Seconds until other work of the loop gets its turn; a human sees no delay, a server some."""
+"""Seconds until the scheduler yields to the loop: unnoticeable to a user, slight for a server."""
 
 CHUNK = 128
-"""Most messages between two looks at the clock, which cost 300 ns: 2 ns a message."""
+"""The maximum number of messages between clock reads, which cost 300 ns (2 ns per message)."""
 
 
 class Fail(Protocol):
-    """Told of an exception of a target; must not raise."""
+    """Called with a target's exception; must not raise."""
 
     def __call__(self, target: Target, item: Any, error: BaseException) -> None:
         """Route the error of a target that was handling an item."""
 
 
 Listener = Callable[[Iterator[Target], int], None]
-"""Told after each slice which targets were called, and how often any was."""
+"""Called after each slice with the targets that ran and the number of deliveries."""
 
 
 class Bounds(Protocol):
-    """Knows how long the queue may become; see `vgd_kernel.engine.limits`.
+    """Limits the length of the queue; see `vgd_kernel.engine.limits`.
 
     Attributes:
-        check_at: Entries of the queue (two a delivery) from which on `check` is called.
-        recheck_at: Deliveries in all from which on it is called, too.
-        chunk: Most deliveries between two looks at these.
+        check_at: The queue length (two entries per delivery) above which `check` is called.
+        recheck_at: The total number of deliveries above which it is also called.
+        chunk: The maximum number of deliveries between comparisons with these.
     """
 
     check_at: int
@@ -73,11 +72,11 @@ class Bounds(Protocol):
         """Act on a queue that is too long; may take entries out."""
 
     def quiet(self) -> None:
-        """Take note that the queue is empty."""
+        """Handle the queue becoming empty."""
 
 
 class Unbounded:
-    """Lets the queue grow."""
+    """`Bounds` that impose no limit."""
 
     check_at = recheck_at = sys.maxsize
     chunk = CHUNK
@@ -90,13 +89,13 @@ class Unbounded:
 
 
 class Scheduler:
-    """The queue of one run.
+    """The message queue of one run.
 
     Attributes:
-        busy_s: Seconds that the queue was worked on.
-        paused: The queue stands still; `step` handles one item, `resume` ends it.
-        careful: Look after each item whether it is paused, not after each chunk.
-        one_by_one: Nobody takes several items at once, or finds nothing behind them.
+        busy_s: The seconds spent processing the queue.
+        paused: Processing is suspended until `resume`; `step` handles one item.
+        careful: Check ``paused`` after each item instead of each chunk.
+        one_by_one: Disable batching, and never report that the rest of the queue is empty.
         on_closed: Gets the targets and items that are sent after `close`.
     """
 
@@ -112,16 +111,16 @@ class Scheduler:
         bounds: Bounds | None = None,
         around: Callable[[Callable[..., None]], Callable[..., None]] | None = None,
     ) -> None:
-        """Make an empty queue.
+        """Create an empty queue.
 
         Args:
-            call_soon: The event loop's, or the clock's.
-            fail: Told of exceptions of targets.
-            new_id: Makes ids for messages that have none.
-            quiet: Called whenever the queue has run empty.
-            watch: Told when a slice begins and ends, for the time limit of nodes.
-            sampler: Times a chunk now and then.
-            bounds: How long the queue may become; as long as it likes when absent.
+            call_soon: The ``call_soon`` of the event loop or the clock.
+            fail: Called with the exceptions of targets.
+            new_id: Creates IDs for messages that have none.
+            quiet: Called whenever the queue becomes empty.
+            watch: Notified when a slice begins and ends, to enforce the time limit of nodes.
+            sampler: Times a chunk occasionally.
+            bounds: Limits the queue length; unlimited by default.
             around: Wraps the function that handles a slice.
         """
         self._queue: list[Any] = []
@@ -151,17 +150,14 @@ class Scheduler:
         return len(self._queue) // 2
 
     def behind(self) -> int:
-        """Return how much waits behind what is handled now; never nothing for `one_by_one`."""
+        """Return the number of items behind the current one; at least 1 with `one_by_one`."""
         return max((len(self._queue) - self._next()) // 2, self.one_by_one)
 
     def take_next(self, handler: Target, most: int) -> list[Any]:
-        """Take out what comes next for who is called now, up to the first item for another one.
+        """Dequeue up to ``most`` consecutive items that come next for the running handler.
 
-        Nothing can happen between these items, so who handles them together keeps the order.
-
-        Args:
-            handler: Who is called. What is wrapped, so that others see its items, gets none.
-            most: So many items at most.
+        Nothing can run between these items, so batching them preserves the order. A handler that is
+        wrapped, so that others see its items, gets none.
         """
         queue, position = self._queue, self._next()
         if not position or self.careful or self.paused or self.one_by_one:
@@ -177,7 +173,7 @@ class Scheduler:
         return items
 
     def upcoming(self, handler: Target, most: int) -> list[Any]:
-        """Return the next items for who is called now, of those that are queued soon."""
+        """Return the running handler's items near the front of the queue, without dequeuing."""
         queue, position = self._queue, self._next()
         if not position or self.careful or self.paused or self.one_by_one:
             return []
@@ -189,14 +185,14 @@ class Scheduler:
         return list(islice(found, most))
 
     def queue_first(self, target: Target, item: Any) -> None:
-        """Queue an item in front of all that waits."""
+        """Put an item at the front of the queue."""
         position = self._next()
         if not position:
             self.queue(())  # wakes
         self._queue[position:position] = target, item
 
     def queue_all_first(self, pairs: Sequence[Any]) -> None:
-        """Queue targets and items in turn, in front of all that waits; between slices."""
+        """Put a flat list of targets and items at the front of the queue; between slices."""
         if pairs:
             self.queue(())  # wakes
             self._queue[:0] = pairs
@@ -212,14 +208,14 @@ class Scheduler:
         return found
 
     def current(self) -> tuple[Target, Any] | None:
-        """Return what is being handled: a target and its item; None between slices."""
+        """Return the target and item being handled; None between slices."""
         if self._extend.cell_contents is self._waking:
             return None
         position = len(self._queue) - length_hint(self._watch.entries)
         return (self._queue[position - 2], self._queue[position - 1]) if position > 1 else None
 
     def waiting(self) -> list[tuple[Target, Any]]:
-        """Return what is queued; in a handler with what was handled in this slice."""
+        """Return the queued pairs; inside a handler, also those already handled in this slice."""
         return list(zip(self._queue[::2], self._queue[1::2], strict=True))
 
     def waiting_by_target(self) -> Counter[Target]:
@@ -227,7 +223,7 @@ class Scheduler:
         return Counter(self._queue[::2])
 
     def newest(self) -> Iterator[tuple[Target, Any]]:
-        """Yield what is queued, the newest first; in a handler down to what it handles."""
+        """Yield the queued pairs, newest first; inside a handler, down to the current one."""
         for index in range(len(self._queue) - 1, 0, -2):
             yield self._queue[index - 1], self._queue[index]
 
@@ -241,13 +237,13 @@ class Scheduler:
         return Inbox(self._queue, self._extend)
 
     def deliver_all(self, inbox: Inbox, items: Sequence[Any]) -> None:
-        """Queue items for one input, in order; a fraction of the price of one by one."""
+        """Queue items for one input in order, at a fraction of the cost of one by one."""
         pairs = [inbox.target] * (2 * len(items))
         pairs[1::2] = items
         self.queue(pairs)
 
     def queue(self, pairs: Sequence[Any]) -> None:
-        """Queue targets and items in turn."""
+        """Queue a flat list of targets and items."""
         self._extend.cell_contents(pairs)
 
     def port(self, inboxes: tuple[Inbox, ...], sent: int = 0) -> Port:
@@ -264,7 +260,7 @@ class Scheduler:
         self._queue[position:position] = stream.pairs(self._bounds.chunk)
 
     def unroll(self) -> None:
-        """Queue all that streams hold, before somebody looks for it or changes its way."""
+        """Expand all queued streams, before the queue is searched or wires change."""
         position = self._next()
         waiting = self._queue[position:]
         if any(item.__class__ is Stream for item in waiting[1::2]):
@@ -289,7 +285,7 @@ class Scheduler:
             queue[:] = [entry for pair in pairs if id(pair[0]) not in gone for entry in pair]
 
     def part(self) -> None:
-        """Give each node that something is queued for an object of its own."""
+        """Clone queued messages that several nodes share, so that each gets its own."""
         self.unroll()
         seen: set[int] = set()
         for index in range(1, len(self._queue), 2):
@@ -299,15 +295,15 @@ class Scheduler:
             seen.add(id(item))
 
     def listen(self, listener: Listener) -> None:
-        """Tell a listener what each slice handled, until `forget`."""
+        """Report the deliveries of each slice to a listener, until `forget`."""
         self._listeners = (*self._listeners, listener)
 
     def forget(self, listener: Listener) -> None:
-        """Tell a listener no more; harmless when it is forgotten."""
+        """Remove a listener, if it is registered."""
         self._listeners = tuple(each for each in self._listeners if each != listener)
 
     def look(self) -> None:
-        """Have the queue checked now; inside of a slice nothing happens, its end does so."""
+        """Check the queue limits now, unless a slice is running, which checks them at its end."""
         if self._extend.cell_contents is self._waking:
             self._bounds.check(self._queue, self._handled)
 
@@ -319,7 +315,7 @@ class Scheduler:
         self._drain(once=True)
 
     def resume(self) -> None:
-        """Let the queue go on."""
+        """Resume a paused queue."""
         self.paused = False
         if self._queue and not self._awake and not self._closed:
             self._awake = True
@@ -331,7 +327,7 @@ class Scheduler:
         self._queue.clear()
 
     def at_once(self, deliver: Callable[[], None]) -> None:
-        """Let a task queue items, and handle them now in place of at the loop's next turn."""
+        """Let a task queue items, and handle them now instead of in the next loop iteration."""
         is_awake, self._awake = self._awake, True
         deliver()
         if not is_awake:

@@ -1,4 +1,4 @@
-"""How much memory a message holds, estimated in a microsecond or two."""
+"""Estimates the memory size of a message in a microsecond or two."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ from sys import getsizeof
 from typing import Any
 
 LOOKED_AT = 64
-"""Values of one message that are looked at; the rest is estimated from them."""
+"""The maximum number of values inspected per message; the rest is extrapolated."""
 
 _SAMPLE = 8
-"""Items of one container that are looked at: the first ones and, evenly, the others."""
+"""The number of evenly spaced items inspected per container."""
 
 
 def estimated_bytes(value: Any) -> int:
-    """Return about how many bytes a value holds: its containers, texts, binaries and arrays.
+    """Return the approximate size of a value, including containers, strings, bytes and arrays.
 
-    Of long containers `_SAMPLE` items stand for all, and at most `LOOKED_AT` values are visited.
-    A value with ``nbytes`` (NumPy, Arrow, pandas) says itself. What is shared counts each time.
+    Long containers are sampled (`_SAMPLE`), and at most `MAX_VISITED` values are visited. A value
+    with ``nbytes`` (NumPy, Arrow, pandas) reports its own size. Shared objects count each time.
     """
     return int(_estimate(value, [LOOKED_AT]))
 

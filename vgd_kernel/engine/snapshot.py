@@ -1,10 +1,10 @@
 """The snapshot of a run: its node states and contexts as plain data.
 
-{"version": 2, "states": {NODE: {...}}, "entries": {NODE: FINGERPRINT},
-"contexts": {STORE: {SCOPE: {...}}}}
+    {"version": 2, "states": {NODE: {...}}, "entries": {NODE: FINGERPRINT},
+     "contexts": {STORE: {SCOPE: {...}}}}
 
-A fingerprint says which entry of the document a state belongs to: a state is not restored into a
-node that was changed since (a change of its place, group and wires is none).
+The fingerprint identifies the entry that a state belongs to. A state is not restored into a node
+whose settings have changed; its position, group and wires do not count.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from vgd_kernel.model.table_values import own_value
 logger = logging.getLogger(__name__)
 
 HELD = ":held"
-"""Key, among the values of a node's state, of the pieces that the node holds (`Context.keep`)."""
+"""The key in a node's state for the items that the node holds (`Context.keep`)."""
 
 _PLAIN = (str, int, float, bool, type(None), type(UNDEFINED), bytes, datetime.datetime)
 """Types that a snapshot keeps, besides lists and dicts of them."""
@@ -33,7 +33,7 @@ _LAYOUT = frozenset({"x", "y", "w", "h", "g", "wires"})
 
 
 def fingerprint(entry: Mapping[str, Any]) -> str:
-    """Return a digest of what a node does, 16 hex digits."""
+    """Return a digest of a node's settings, as 16 hex digits."""
     counting = {key: value for key, value in entry.items() if key not in _LAYOUT}
     text = json.dumps(counting, sort_keys=True, default=repr)
     data = text.encode("utf-8", "surrogatepass")
@@ -45,12 +45,9 @@ def make_snapshot(
     entries: Mapping[str, str],
     contexts: Mapping[str, Mapping[str, Mapping[Any, Any]]],
 ) -> dict[str, Any]:
-    """Return a copy of states and contexts; what is no plain data is named in the log.
+    """Return a snapshot with copies of the serializable values, and log the others.
 
-    Args:
-        states: Node id to its state.
-        entries: Node id to the fingerprint of its entry.
-        contexts: Store to scope to values.
+    ``entries`` has each node's fingerprint, and ``contexts`` has values by store and scope.
     """
     return {
         "version": 2,
@@ -83,7 +80,7 @@ def _plain(where: str, values: Mapping[Any, Any]) -> dict[Any, Any]:
 
 
 def is_plain(value: Any, inside: tuple[int, ...] = ()) -> bool:
-    """Tell whether a value is data: texts, numbers, bytes, dates, and lists and dicts of them."""
+    """Return whether a value has only strings, numbers, bytes, dates, lists and dicts."""
     if isinstance(value, _PLAIN) or own_value(value) is not value:
         return True
     if id(value) in inside or not isinstance(value, (dict, list, tuple)):

@@ -1,4 +1,4 @@
-"""Starting and stopping single nodes of a run, and knowing whose target a target is."""
+"""Starts, binds and stops the individual nodes of a run, and maps targets to their nodes."""
 
 from __future__ import annotations
 
@@ -47,15 +47,15 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.status_texts import status_arguments
 
 MOST_APART = 2
-"""With more wires than that, one clone may do for several nodes."""
+"""With more wires than this, several receivers may share one clone."""
 
 _FIELDS = ("fill", "shape", "text")
 LONGEST_TEXT = 32
-"""Characters of a value that is shown as it is; Node-RED's number."""
+"""Node-RED's limit on the length of a value that is shown as a status."""
 
 
 class _Late:
-    """What the messages of a node go to until the first one comes, which starts the node."""
+    """A placeholder target that starts its node when the first message arrives."""
 
     __slots__ = ("_starter", "node")
 
@@ -67,21 +67,21 @@ class _Late:
         self._starter.start_late(self.node)
         if self.node.part_ids is not None:
             self.node.part_ids.begin(item)
-        (self.node.target or ignore)(item)  # what is around it has seen the message
+        (self.node.target or ignore)(item)  # the outer wrappers have already seen the message
 
 
 class Starter:
     """Starts, binds and stops the nodes of one run.
 
     Attributes:
-        left_out: Id of each node that did not start to the reasons.
-        hooked: Hooks or the tracer see the messages.
+        left_out: The problems of each node that did not start, by ID.
+        hooked: Hooks or the tracer intercept messages.
         on_connected: Called with each node that is about to start, and when it gets its ports.
-        hosts: Play the nodes that run in another runtime.
+        hosts: Runs the nodes that belong to another runtime.
     """
 
     def __init__(self, watch: Watch, most_queued: int) -> None:
-        """Take the run's watch and its fuse; `attach` gives the rest."""
+        """Call `attach` before use."""
         self._watch = watch
         self._most_queued = most_queued
         self._owners: dict[int, RunningNode] = {}
@@ -96,7 +96,7 @@ class Starter:
     def attach(
         self, world: World, scheduler: Scheduler, interception: Interception, registry: Registry
     ) -> None:
-        """Take what the nodes share, the run's queue, and what shows messages to hooks."""
+        """Connect the starter to the parts of the run, which are created after it."""
         world.commons.left_out = self.left_out
         world.commons.readiness = world.reports.readiness
         world.custody.on_stable_ids = self._bind_part_makers
@@ -110,7 +110,7 @@ class Starter:
         self._policy = TRUSTED
 
     def _take_policy(self) -> None:
-        """Let nodes find the policy of the present plan; a patched plan has that of before."""
+        """Publish the current plan's policy to nodes; a patched plan keeps the previous one."""
         world = self._world
         if self._judged is not world.plan.environment:
             self._judged, platform = world.plan.environment, self._services.get(Policy, TRUSTED)
@@ -135,7 +135,7 @@ class Starter:
         return node is not None and getattr(node.plan.config, "always_returns", False)
 
     def samples(self, target: Target) -> Samples | None:
-        """Return where a target's node keeps what is measured of it."""
+        """Return the samples of the node that owns a target."""
         node = self.owner(target)
         return None if node is None else node.measured()
 
@@ -167,7 +167,7 @@ class Starter:
         self.hosts.changed()
 
     def _may_wait(self, node: RunningNode, known: dict[int, bool]) -> bool:
-        """Tell whether a node may be started by its first message; ``known``: by config."""
+        """Return whether a node can start on its first message; ``known`` caches by config."""
         config = node.plan.config
         if config is None or node.id in self.hosts.islands.hosted:
             return False
@@ -180,10 +180,10 @@ class Starter:
         return found and node.id not in self._world.plan.findings
 
     def start_late(self, node: RunningNode) -> None:
-        """Start a node whose first message has come.
+        """Start a node whose first message has arrived.
 
-        What is queued for it stays as it is, and is handed on by what it goes to: a burst of
-        100,000 messages that starts 1,000 nodes is not looked through 1,000 times.
+        Its queued entries stay unchanged and are forwarded by the placeholder, so a burst of
+        100,000 messages that starts 1,000 nodes is not scanned 1,000 times.
         """
         if node.target.__class__ is _Late:
             node.target = None
@@ -194,7 +194,7 @@ class Starter:
             self._former[node] = node.inbox.succeed(bound)
 
     def quiet(self) -> None:
-        """Take note that nothing is queued."""
+        """Forget replaced placeholders, now that the queue is empty."""
         if self._former:
             for former in self._former.values():
                 self._owners.pop(id(former), None)
@@ -223,7 +223,7 @@ class Starter:
             self.on_connected(node)
 
     def share_anew(self, rewired: Iterable[RunningNode]) -> None:
-        """Let nodes share clones as the present plan allows; what is queued is shared no more."""
+        """Recompute which receivers share clones; queued messages stop being shared."""
         if self._fanning:
             self._scheduler.part()
         for node in self._fanning.union(rewired):
@@ -238,7 +238,7 @@ class Starter:
                 port.share([id in readers for id in wires[1:]] + dead_ends)
 
     def _handler(self, node: RunningNode) -> Target:
-        """Start a node; return what handles its messages."""
+        """Start a node and return its message handler."""
         config = node.plan.config
         is_hosted = node.id in self.hosts.islands.hosted
         parts = config.makes_parts() if config is not None else ""
@@ -265,7 +265,7 @@ class Starter:
         return node.ports[0].pass_on() if receive is ctx.send and node.ports else receive
 
     def _target(self, node: RunningNode) -> Target:
-        """Return a node's handler, wrapped in what tells complete nodes and in its task."""
+        """Return a node's handler, wrapped for completion reports and asynchronous execution."""
         receive = node.handler or ignore
         if receive is not ignore and node.id in self.hosts.islands.hosted:
             return asynchronous(node, receive, self._world, None, defers_done=True)
@@ -279,7 +279,7 @@ class Starter:
     def _wrapped(self, node: RunningNode, receive: Target) -> Target:
         config = node.plan.config
         if receive is ignore:
-            return ignore  # Node-RED: what has no handler never says that it is done
+            return ignore  # as in Node-RED, a node without a handler never completes
         if getattr(config, "takes_turns", False) and self._takes_turns(node):
             receive = in_turns(node, receive, self._world, self._most_queued)
         heard = node.id in self._world.reports.routing.completes
@@ -301,13 +301,13 @@ class Starter:
             self._world.reports.problem(problem)
 
     def renew(self, node: RunningNode) -> None:
-        """Wrap the handler of a running node anew, when other complete nodes listen."""
+        """Rewrap a running node's handler after its complete nodes have changed."""
         if node.target is not None and node.target.__class__ is not _Late:
             node.target = self._target(node)
             self.bind(node)
 
     def bind(self, node: RunningNode) -> None:
-        """Set what the node's messages go to: its taps, then its target."""
+        """Bind a node's inbox to its taps and its target."""
         bound = self._bound(node)
         self._owners.pop(id(node.inbox.target), None)
         if bound.__class__ is not _Late:
@@ -343,7 +343,7 @@ class Starter:
         return bound
 
     def fire(self, node: RunningNode) -> Inbox:
-        """Return what takes due timers of a node."""
+        """Return the inbox for a node's due timers."""
         if node.fire is None:
             node.fire = self._scheduler.inbox()
             target = owned(run_timer)
@@ -352,7 +352,7 @@ class Starter:
         return node.fire
 
     def send_all(self, node: RunningNode, msgs: Iterator[Message]) -> None:
-        """Send messages to port 0 of a node, each when its turn comes; see `streams`."""
+        """Send messages to a node's port 0, creating each lazily; see `streams`."""
         port = node.ports[0]
         if not port.is_plain:
             before = port.sent
@@ -366,11 +366,10 @@ class Starter:
         self._scheduler.begin(Stream(msgs, port, self.fire(node), new_ids, self._scheduler.go_on))
 
     async def stop(self, nodes: Collection[RunningNode]) -> None:
-        """Stop nodes while the others go on; what is queued for them is dropped.
+        """Stop some nodes while the others keep running, and drop their queued messages.
 
-        With `Custody` it is kept for their successors instead.
-
-        Status nodes hear of those that close before them, as in Node-RED.
+        With `Custody`, the messages are saved for their successors instead. As in Node-RED, status
+        nodes still get the statuses of nodes that close before them.
         """
         for node in nodes:
             if getattr(node.plan.config, "drains", False):
@@ -388,14 +387,14 @@ class Starter:
             self.left_out.pop(node.id, None)
 
     def _drain(self, node: RunningNode) -> None:
-        """Handle now what is queued for a node that the platform takes out of a running wire."""
+        """Handle the queued messages of a node that the platform removes from a live wire."""
         for target, item in self._scheduler.waiting():
             if target is node.inbox.target and node.handler is not None:
                 node.handler(item)
         self._scheduler.discard((node.inbox.target,))
 
     def _silence(self, nodes: Collection[RunningNode]) -> None:
-        """Drop what is queued for nodes, and what comes for them."""
+        """Drop the queued and future messages of nodes."""
         custody = self._world.custody
         if custody.is_on:
             ids = {node.id for node in nodes}
@@ -419,7 +418,7 @@ class Starter:
         self._world.reports.error(node, self._named(node, error), msg)
 
     def _named(self, node: RunningNode, error: BaseException) -> BaseException:
-        """Return an error as the author sees it."""
+        """Convert a watchdog interruption into an error for the flow's author."""
         if not isinstance(error, Interrupted):
             return error
         if self._watch.flooded:
@@ -450,13 +449,11 @@ def _not_started(node: RunningNode, error: BaseException) -> Problem:
     )
 
 
-# The status output of a subflow: a message there becomes the status of the instance.
-#
-# Source: Node-RED, ``start`` of ``flows/Subflow.js``.
-
-
 def subflow_status(instance: Context) -> Callable[[Message], None]:
-    """Return what takes the messages of an instance's status output."""
+    """Return the handler of a subflow's status output, which sets the instance's status.
+
+    Source: Node-RED, ``start`` in ``flows/Subflow.js``.
+    """
 
     def receive(msg: Message) -> None:
         payload, status = msg.get("payload", UNDEFINED), msg.get("status")

@@ -1,8 +1,8 @@
-"""Messages that a node sends in a row, made when their turn comes.
+"""Lazy message streams, which create a node's output as the queue reaches it.
 
-A list of 100,000 items is taken apart without 100,000 messages in memory. They are handled in the
-order that they would have if all had been queued at once: what remains stands in the queue as one
-entry behind the first of them, and puts the next ones in its own place.
+A list of 100,000 items can be split without holding 100,000 messages in memory. The order is the
+same as if all had been queued together: the remainder is one queue entry behind the current batch,
+and replaces itself with the next batch.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from vgd_kernel.model.message import Message
 
 
 class Stream:
-    """What remains of the messages; an entry of the queue that is called as a timer is."""
+    """The unsent remainder of a stream; a queue entry that is called like a timer."""
 
     __slots__ = (
         "_ahead",
@@ -40,14 +40,14 @@ class Stream:
         new_ids: Callable[[int], list[str]],
         queue_next: Callable[[Stream], None],
     ) -> None:
-        """Take messages that were not sent yet.
+        """Wrap messages that have not been sent yet.
 
         Args:
-            msgs: Makes them.
-            port: Where they go; it has one plain wire.
-            fire: Takes the node's timers.
-            new_ids: Makes so many ids.
-            queue_next: Queues `pairs` behind what is handled now.
+            msgs: Creates the messages.
+            port: Their output, which has one plain wire.
+            fire: The inbox for the node's timers.
+            new_ids: Creates the given number of IDs.
+            queue_next: Queues `pairs` directly behind the current delivery.
         """
         self._msgs = msgs
         self._port = port
@@ -58,7 +58,7 @@ class Stream:
         self._is_long = False
 
     def pairs(self, most: int | None) -> list[Any]:
-        """Return entries for the queue: the next messages, so many or all, and what remains."""
+        """Return queue entries for the next ``most`` messages (None: all) and the remainder."""
         msgs, self._ahead = self._ahead, []
         if isinstance(msgs, Exception):
             raise msgs

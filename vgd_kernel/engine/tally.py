@@ -19,27 +19,26 @@ from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.world import World
 
 LOOKS_A_ROUND = 20
-"""Looks in which every node is looked at once, whatever happened: a second of live frames."""
+"""The number of polls in which every node is checked once: a second of live frames."""
 
 
 class Tally:
-    """Counts of all nodes of a run, up to the last look. All calls on the run's loop.
+    """Tracks the counters of all nodes, at a cost proportional to the activity between polls.
+
+    The scheduler reports which nodes ran. A received count is the sum over incoming wires, so a
+    changed node leads to its receivers, and also to its senders, because a task or external
+    callback sends without running in the queue. Changes that no wire reveals (an unwired source)
+    are found by checking a few nodes round-robin in each poll. Use it only on the run's loop.
 
     Attributes:
-        counts: Node id to its counts; entries are replaced, never changed.
-        examined: How many nodes the last look looked at.
+        counts: The counters at the last poll, by node ID; entries are replaced, never modified.
+        examined: The number of nodes that the last poll checked.
     """
 
     def __init__(
         self, world: World, scheduler: Scheduler, owner: Callable[[Target], RunningNode | None]
     ) -> None:
-        """Listen to the queue until `close`.
-
-        Args:
-            world: What the nodes share.
-            scheduler: The queue of the run.
-            owner: Returns the node that a target belongs to.
-        """
+        """Listen to the scheduler until `close`."""
         self._world = world
         self._scheduler = scheduler
         self._owner = owner
@@ -53,11 +52,10 @@ class Tally:
         scheduler.listen(self._hear)
 
     def close(self) -> None:
-        """Listen no more."""
         self._scheduler.forget(self._hear)
 
     def look(self) -> set[str]:
-        """Bring `counts` up to date; return the ids of the nodes that have other ones now."""
+        """Update `counts`; return the IDs of the nodes whose counters changed."""
         nodes, counts = self._world.nodes, self.counts
         whole = self._plan is not self._world.plan
         if whole:
@@ -83,14 +81,14 @@ class Tally:
         return changed
 
     def _hear(self, targets: Iterable[Target], count: int) -> None:
-        """Note whose targets were called; not one by one when there are more than nodes."""
+        """Record which nodes ran, unless there were more deliveries than nodes."""
         self._deliveries += count
         if self._deliveries < len(self._world.nodes):
             owners = map(self._owner, targets)
             self._handled.update((node.id, None) for node in owners if node is not None)
 
     def _learn(self) -> None:
-        """Take a new plan: who is wired to whom."""
+        """Index the wires of a new plan."""
         self._plan, nodes = self._world.plan, self._world.nodes
         self._sources = {id: [] for id in nodes}
         for node in nodes.values():

@@ -1,4 +1,4 @@
-"""What a node's handler is wrapped in, when it needs more than a plain call."""
+"""Wrappers that turn a node's handler into a queue target: async, pipelined, tapped and more."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ from vgd_kernel.model.pipeline import Pipeline
 logger = logging.getLogger(__name__)
 
 Steps = Iterator[None]
-"""What is left of a handler that takes several turns: each step is one."""
+"""The remaining work of a handler that takes several turns, one step per turn."""
 
 
 def ignore(item: Any) -> None:
-    """Take a message for a node that handles none."""
+    """Discard a message for a node without a handler."""
 
 
 def is_asynchronous(receive: Callable[[Message], Any]) -> bool:
@@ -39,12 +39,12 @@ def is_asynchronous(receive: Callable[[Message], Any]) -> bool:
     if function.__class__ is FunctionType:
         return bool(function.__code__.co_flags & inspect.CO_COROUTINE)
     return inspect.iscoroutinefunction(receive) or inspect.iscoroutinefunction(
-        getattr(receive, "__call__", None)  # noqa: B004 - the question is not whether it is there
+        getattr(receive, "__call__", None)  # noqa: B004 - this is not a check for callability
     )
 
 
 def owned(target: Target) -> Target:
-    """Return a callable of its own, for a target that several nodes share."""
+    """Return a distinct copy of a target that several nodes share, so that each has an owner."""
     if isinstance(target, FunctionType):
         return FunctionType(
             target.__code__, target.__globals__, None, target.__defaults__, target.__closure__
@@ -88,7 +88,7 @@ def asynchronous(
     *,
     defers_done: bool = False,
 ) -> Target:
-    """Return a target that handles each message in a task of its own."""
+    """Return a target that handles each message in a separate task."""
     spawn, reports, custody = world.activity.spawn, world.reports, world.custody
     samples, load = node.measured(), world.limits.of(node.plan.container)
     samples.waits = True
@@ -133,7 +133,7 @@ def asynchronous(
 def pipelined(
     node: RunningNode, pipeline: Pipeline, world: World, done: Callable[[Message], None] | None
 ) -> Target:
-    """Return a target that does for each message what `targets.asynchronous` does."""
+    """Return a target like that of `asynchronous`, but with one task per batch of messages."""
     activity, reports, custody = world.activity, world.reports, world.custody
     keys: dict[int, int] = {}  # of the messages in custody, by their identity
     samples, load = node.measured(), world.limits.of(node.plan.container)
@@ -141,7 +141,7 @@ def pipelined(
     filling: Batch | None = None
 
     class Batch:
-        """The messages of one turn of the loop, and the task that lasts as long as they do."""
+        """The messages of one loop iteration, and a task that lives until they finish."""
 
         __slots__ = ("began_s", "emptied", "open", "task")
 
@@ -165,7 +165,7 @@ def pipelined(
                 await self.emptied
 
         def _drop(self, task: object) -> None:
-            """Let go of what is open when the node stops."""
+            """Release the unfinished messages when the node stops."""
             for _ in range(self.open):
                 load.end()
             self.open = 0
@@ -222,22 +222,15 @@ def pipelined(
     return begin
 
 
-# The turns of a node that takes up one message after the other.
-#
-# Node-RED's switch does so (``processMessageQueue`` in ``10-switch.js``): it handles a message,
-# puts itself behind what that caused, and only then looks whether others came meanwhile. So of
-# messages that come together the first is past the next node before the second is routed.
-
-
 def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Target:
-    """Return a target that lets what a message caused go on before it takes up the next one.
+    """Return a target that lets a message's effects advance before it takes the next message.
 
-    Args:
-        node: Who takes turns.
-        receive: Handles one message. What may take several turns for it has a method ``steps``,
-            which returns them.
-        world: What the nodes share.
-        most: So many messages may wait here, outside of the queue.
+    Node-RED's switch does this (``processMessageQueue`` in ``10-switch.js``): it handles a message,
+    queues itself behind the results, and only then checks for more. Of messages that arrive
+    together, the first thus passes the next node before the second is routed.
+
+    A handler that needs several turns has a ``steps`` method that returns them. Up to ``most``
+    messages may wait here, outside the queue.
     """
     begin: Callable[[Message], Steps | None] = getattr(receive, "steps", receive)
     waiting: deque[Message] = deque()
@@ -257,7 +250,7 @@ def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Tar
 
     def step(left: Steps) -> None:
         nonlocal steps
-        steps = None  # so it is when the step raises
+        steps = None  # stays None if the step raises
         for _ in left:
             steps = left
             return

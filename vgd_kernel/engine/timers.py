@@ -1,6 +1,6 @@
-"""Timers of nodes. What is due goes through the queue, like a message.
+"""Node timers, whose callbacks go through the queue like messages.
 
-So a timer's callback has the order, the error routing and the time limit of a handler.
+A callback therefore has the same ordering, error routing and time limit as a handler.
 """
 
 from __future__ import annotations
@@ -20,17 +20,17 @@ SHORTEST_INTERVAL_S = 0.001
 """As in JavaScript: an interval of 0 would starve everything else."""
 
 LONGEST_WAIT_S = 300.0
-"""A wall-clock time is waited for in steps, so that a clock that is set again is noticed."""
+"""Wall-clock waits are split into steps, so that a change of the system time is noticed."""
 
 MOST_AT_ONCE = 24
-"""Timers that ring together. The others ring when these are handled, so that the messages of a
-thousand flows do not all wait for each other: 0.5 ms (p99), against 3. Fewer cost more turns."""
+"""The number of timers that fire together. The rest fire once these are handled, so a thousand
+flows do not all wait for each other: 0.5 ms (p99) instead of 3. Fewer need more loop iterations."""
 
 
 class NodeTimer:
-    """One call, or one at each of some wall-clock times.
+    """A one-shot timer, or one that fires at a series of wall-clock times.
 
-    Cancelled, it does nothing, even when it is queued already.
+    Once canceled it does nothing, even if it is already queued.
     """
 
     __slots__ = (
@@ -46,15 +46,10 @@ class NodeTimer:
         *,
         rearm: Callable[[NodeTimer], bool] | None = None,
     ) -> None:
-        """Make a timer that is not armed.
+        """Create an unarmed timer.
 
-        Args:
-            timers: Knows it until it is over.
-            inbox: Takes due calls of the node.
-            call: What is due.
-            args: Its arguments.
-            rearm: Arms it again when it rings and tells whether the call is due; without it the
-                timer rings once.
+        ``rearm`` schedules the next firing and returns whether the call is due. Without it, the
+        timer fires once.
         """
         self._timers = timers
         self.inbox = inbox
@@ -76,7 +71,7 @@ class NodeTimer:
             self.inbox.deliver(self)
 
     def cancel(self) -> None:
-        """Forget the call; harmless when it has happened."""
+        """Cancel the call; does nothing if it has already run."""
         self.cancelled = True
         if self.handle is not None:
             self.handle.cancel()
@@ -84,12 +79,11 @@ class NodeTimer:
 
 
 class Soon:
-    """A call that stands in the queue already."""
+    """A call that is queued directly, without a timer."""
 
     __slots__ = ("args", "call", "cancelled", "waits")
 
     def __init__(self, call: Callable[..., Any], args: tuple[Any, ...]) -> None:
-        """Take a call."""
         self.call = call
         self.args = args
         self.cancelled = False
@@ -107,20 +101,13 @@ class Timers:
     """All timers of a run.
 
     Attributes:
-        clock: What they are armed on.
-        closed: None is armed any more.
+        closed: No more timers are armed.
     """
 
     def __init__(
         self, clock: Clock, activity: Activity, queue: Callable[[Sequence[Any]], None]
     ) -> None:
-        """Arm timers on a clock.
-
-        Args:
-            clock: Rings.
-            activity: Is kept busy by timers that ring once.
-            queue: Takes targets and timers in turn.
-        """
+        """One-shot timers keep ``activity`` busy; ``queue`` takes flat (target, timer) pairs."""
         self.clock = clock
         self._activity = activity
         self._queue = queue
@@ -129,7 +116,7 @@ class Timers:
         self.closed = False
 
     def after(self, inbox: Inbox, delay_s: float, call: Callable[..., Any], args: Any) -> NodeTimer:
-        """Ring once."""
+        """Fire once after a delay."""
         timer = NodeTimer(self, inbox, call, args)
         if not self.closed:
             self._live.add(timer)
@@ -140,7 +127,7 @@ class Timers:
     def every(
         self, inbox: Inbox, interval_s: float, call: Callable[..., Any], args: Any
     ) -> IntervalTimer:
-        """Ring again and again; a ring that comes late does not make the next ones late."""
+        """Fire repeatedly; a late firing does not delay the following ones."""
         length_s = max(SHORTEST_INTERVAL_S, interval_s)
         interval = self._intervals.get(length_s)
         if interval is None:
@@ -158,7 +145,7 @@ class Timers:
         when: Callable[[float], float],
         call: Callable[..., Any],
     ) -> NodeTimer:
-        """Ring at the wall-clock times that ``when(now)`` gives."""
+        """Fire at the wall-clock times that ``when(now)`` returns."""
         due_s = when(self.clock.time())
 
         def arm(timer: NodeTimer) -> None:
@@ -184,36 +171,30 @@ class Timers:
             timer.handle = self.clock.call_at(when_s, timer.ring)
 
     def remove(self, timer: NodeTimer | IntervalTimer) -> None:
-        """Forget a timer that is over; harmless when it is forgotten."""
+        """Forget a finished timer, if it is still known."""
         if timer in self._live:
             self._live.discard(timer)
             if timer.once:
                 self._activity.end()
 
     def cancel_of(self, inboxes: Collection[Inbox]) -> None:
-        """Cancel the timers whose calls some inputs take."""
+        """Cancel the timers that deliver to the given inboxes."""
         for timer in tuple(self._live):
             if timer.inbox in inboxes:
                 timer.cancel()
 
     def cancel(self) -> None:
-        """Cancel all timers for good."""
+        """Cancel all timers, and arm no new ones."""
         self.closed = True
         for timer in tuple(self._live):
             timer.cancel()
 
 
-# Timers that ring again and again: those of one interval stand in one line.
-#
-# Who has rung goes to the end of it, so the line is in the order of time by itself. A thousand
-# timers need one alarm of the clock, and what is due at once is queued at once.
-
-
 class IntervalTimer:
-    """A repeated call of a node.
+    """A repeating timer of a node.
 
-    As in Node.js it never waits twice in the queue: who could not be served for a minute (a handler
-    that takes long, a debugger that holds the run) rings once, not sixty times.
+    As in Node.js, it is never queued twice. If it is blocked for a minute, by a slow handler or the
+    debugger, it fires once rather than sixty times.
     """
 
     __slots__ = ("_interval", "args", "call", "cancelled", "due_s", "inbox", "target", "waits")
@@ -223,7 +204,6 @@ class IntervalTimer:
     def __init__(
         self, interval: Interval, inbox: Inbox, due_s: float, call: Callable[..., Any], args: Any
     ) -> None:
-        """Make a timer of an interval, whose first ring is due at ``due_s``."""
         self._interval = interval
         self.inbox = inbox
         self.target = inbox.target
@@ -234,14 +214,18 @@ class IntervalTimer:
         self.waits = False
 
     def cancel(self) -> None:
-        """Ring no more; harmless when it is cancelled."""
+        """Stop firing; calling this again is harmless."""
         if not self.cancelled:
             self.cancelled = True
             self._interval.forget(self)
 
 
 class Interval:
-    """All timers of a run with one interval."""
+    """All timers of a run with the same interval, in one FIFO queue.
+
+    A timer that fires moves to the end, so the queue stays sorted by time. A thousand timers need
+    only one alarm, and those that are due together are queued together.
+    """
 
     def __init__(
         self,
@@ -250,14 +234,7 @@ class Interval:
         queue: Callable[[Sequence[Any]], None],
         forget: Callable[[IntervalTimer], None],
     ) -> None:
-        """Make an interval without timers.
-
-        Args:
-            length_s: Its length in seconds.
-            clock: Rings.
-            queue: Takes targets and timers in turn.
-            forget: Told of each timer that is cancelled.
-        """
+        """``queue`` takes flat (target, timer) pairs, and ``forget`` each canceled timer."""
         self.length_s = length_s
         self._clock = clock
         self._queue = queue
@@ -268,7 +245,7 @@ class Interval:
         self._alarm_s = 0.0
 
     def begin(self, inbox: Inbox, call: Callable[..., Any], args: Any) -> IntervalTimer:
-        """Return a new timer; it rings first when one interval is over."""
+        """Return a new timer, which first fires after one interval."""
         due_s = self._clock.now() + self.length_s
         timer = IntervalTimer(self, inbox, due_s, call, args)
         self._line.append(timer)
@@ -279,7 +256,7 @@ class Interval:
     def _ring(self) -> float:
         """Queue the calls that are due, and return when the next one is."""
         line, length_s = self._line, self.length_s
-        now_s = max(self._clock.now(), self._alarm_s)  # a loop rings a little early
+        now_s = max(self._clock.now(), self._alarm_s)  # a loop timer may fire slightly early
         due: list[Any] = []
         is_late = False
         for _ in repeat(None, MOST_AT_ONCE):
@@ -294,7 +271,7 @@ class Interval:
             line.rotate(-1)
             again_s = due_s + length_s
             if again_s <= now_s:
-                # the phase stays: else all would ring together after a stall
+                # keep the phase, or all timers would fire together after a stall
                 again_s += length_s * ((now_s - again_s) // length_s + 1)
                 is_late = True
             timer.due_s = again_s
@@ -309,7 +286,7 @@ class Interval:
         return self._alarm_s
 
     def forget(self, timer: IntervalTimer) -> None:
-        """Take note that a timer is cancelled; drop such ones when they are the most."""
+        """Count a canceled timer, and purge canceled timers once they are the majority."""
         self._forget(timer)
         self._cancelled += 1
         if self._cancelled == len(self._line):

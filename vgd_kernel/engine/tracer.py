@@ -1,12 +1,12 @@
-"""Traces of messages: one span for each node that a sampled message meets.
+"""Message tracing: records one span for each node that a sampled message passes.
 
-While tracing is off, nothing of this is on a message's way: ports and inputs are the plain ones.
-It is on while the run has a share to sample or a *trace* node, and for a while after a person has
-asked to follow a message or a traced one has come from another worker.
+While tracing is off, none of this code is on the hot path. It is on while the run has a sampling
+rate or a *trace* node, and for a while after a user asks to follow a message or a traced message
+arrives from another worker.
 
-A sampled message carries its ``traceparent`` under `TRACE_KEY`, so the trace goes wherever the
-message goes. What a node sends while it handles such a message, or later with the same ``_msgid``,
-joins the trace. The newest spans stay here, so a canvas needs no back end.
+A sampled message carries its ``traceparent`` under `TRACE_KEY`, so the trace follows it everywhere.
+Anything that a node sends while handling such a message, or later with the same ``_msgid``, joins
+the trace. The newest spans stay in memory, so a canvas needs no tracing backend.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ MOST_REMEMBERED = 2000
 """Spans that are open, and those whose node may still send something for their message."""
 
 FOLLOWED_PER_S = 200
-"""Traces that begin in a second while a person follows; the kept spans must last some seconds."""
+"""New traces per second while a user follows; the span buffer must last several seconds."""
 
 AWAKE_S = 120.0
-"""How long tracing stays on after the last reason for it, for messages that are on their way."""
+"""Seconds that tracing stays on after its last trigger, for messages still in transit."""
 
 
 def current_trace() -> TraceContext | None:
@@ -60,15 +60,7 @@ class Tracer:
         clock: Clock,
         changed: Callable[[], None],
     ) -> None:
-        """Trace nothing until `configure`.
-
-        Args:
-            name: Of the run.
-            tracing: The service, where the run has it.
-            nodes: The running nodes, by id.
-            clock: Of the run.
-            changed: Called when `is_on` has changed.
-        """
+        """Trace nothing until `configure`; ``changed`` is called whenever `is_on` changes."""
         self.is_on = False
         self._name = name
         self._tracing = tracing or Tracing()
@@ -98,12 +90,12 @@ class Tracer:
             self._changed()
 
     def follow(self, duration_s: float) -> None:
-        """Trace every message that begins within so many seconds, up to `FOLLOWED_PER_S`."""
+        """Trace every message created in the next ``duration_s``, up to `FOLLOWED_PER_S`."""
         self._follow_until_s = max(self._follow_until_s, self._clock.now() + duration_s)
         self.wake(duration_s + AWAKE_S)
 
     def wake(self, duration_s: float = AWAKE_S) -> None:
-        """Record the messages that are traced already, for so long at least."""
+        """Record messages that are already traced, for at least ``duration_s``."""
         self._awake_until_s = max(self._awake_until_s, self._clock.now() + duration_s)
         if self._awake is None:
             self._awake = self._clock.call_at(self._awake_until_s, self._doze)
@@ -121,7 +113,7 @@ class Tracer:
         if self._awake is not None:
             self._awake.cancel()
 
-    # what was recorded
+    # recorded spans
 
     def spans(self, trace_id: str) -> list[Span]:
         """Return the kept spans of a trace, in the order of their start."""
@@ -134,10 +126,10 @@ class Tracer:
                 return span
         return None
 
-    # on a message's way
+    # called for each message
 
     def receiving(self, node: RunningNode, target: Target) -> Target:
-        """Return what the input of a node is bound to in place of its target."""
+        """Wrap a node's target so that it records spans."""
 
         def handle(msg: Any) -> None:
             if TRACE_KEY in msg:
@@ -167,7 +159,7 @@ class Tracer:
                 self.finish(node, msg)
 
     def _begin(self, node: RunningNode, msg: Message, parent: TraceContext | None) -> Span:
-        """Record a span, and make it the parent of what becomes of the message."""
+        """Record a span, and make it the parent of the message's later spans."""
         parent = parent or TraceContext.received(msg) or self._tracing.parent
         trace_id = (parent or TraceContext.of(msg)).trace_id
         context = TraceContext(trace_id, f"{self._rng.getrandbits(64) or 1:016x}")
@@ -191,7 +183,7 @@ class Tracer:
             self._tracing.export(span)
 
     def _span_of(self, node: RunningNode, msg: Message | None) -> Span | None:
-        """Return the span that a node is at work for, or was for this message."""
+        """Return a node's active span, or else its last span for this message."""
         if self._running is not None and self._running.node == node.id:
             return self._running
         if self._open and (handled := handling.get()) is not None:
@@ -212,7 +204,7 @@ class Tracer:
             span.counts |= {name: span.counts.get(name, 0) + n for name, n in amounts.items() if n}
 
     def offer(self, node: RunningNode, msg: Message) -> None:
-        """Decide on a message that is handed to a node from outside."""
+        """Decide whether to sample a message that is sent to a node from outside."""
         if TRACE_KEY not in msg and not _is_source(node) and self._samples(msg):
             msg[TRACE_KEY] = True
 
@@ -244,7 +236,7 @@ class Tracer:
     def route(
         self, node: RunningNode, number: int, hooks: Route | None, new_id: Callable[[], str]
     ) -> Route:
-        """Return what takes the messages of a port, and hands them to its wires or to hooks."""
+        """Return a route that traces a port's messages and passes them to its wires or hooks."""
         return _TracedRoute(self, node, number, hooks, new_id)
 
 

@@ -1,24 +1,24 @@
-"""The limits of synchronous handlers, of time and of what they send, at no cost for the hot path.
+"""The watchdog, which interrupts synchronous handlers that run too long or flood the queue.
 
-A node that never returns holds the event loop, so only another thread can notice it. One
-daemon thread per process looks, some times a second, at the position of each running slice's
-iterator over its queue: a position that has not moved for the limit means that one handler
-has been running all the time. It is interrupted by an exception raised in its thread. So is a
-handler that has not returned between two looks and has filled the queue meanwhile. Handlers that
-always return, such as that of the csv node, may take as long as their work does.
+A node that never returns blocks the event loop, so only another thread can notice. Several times a
+second, one daemon thread per process checks the position of each running slice's queue iterator, at
+no cost to the hot path. If it has not moved for the time limit, one handler has been running
+throughout, and an exception is raised in its thread. The same happens to a handler that fills the
+queue without returning between two checks. Handlers that always return, such as the csv node's,
+have no time limit.
 
-That exception must hit nothing but the handler. Two facts make sure of it. A thread gives up
-the interpreter lock, and takes asynchronous exceptions, only at the same points of its
-bytecode (or inside a C call, and then takes the exception right after it); so what the
-watchdog sees is still true when the exception is raised. And the watchdog compares the position
-and raises the exception inside one expression of C functions, between which no bytecode of
-another thread can run. Source: CPython, ``Python/ceval_gil.c``, ``_Py_HandlePending``.
+The exception must hit only that handler, which two facts guarantee. A thread releases the GIL and
+receives asynchronous exceptions at the same bytecode points (or releases it inside a C call, and
+gets the exception right after), so what the watchdog saw is still true when the exception is
+raised. And the watchdog compares the position and raises within one expression of C functions,
+during which no other thread can run bytecode. Source: CPython, ``Python/ceval_gil.c``,
+``_Py_HandlePending``.
 
-A call of C code has no such points, and a regular expression that tries all ways to match does
-not even give up the lock, so that every thread stands still. But both heed signals, in the main
-thread. Their handler is Python, which begins with such a point, and it needs no more than that.
-So a process whose main thread runs flows gets a signal after each tenth of a second of CPU time,
-and one when a handler is interrupted, which may sleep or wait for a network.
+A C call has no such points, and a backtracking regular expression does not even release the GIL,
+which blocks every thread. But both check for signals in the main thread, and entering a Python
+signal handler is such a point. So a process whose main thread runs flows gets a signal after every
+0.1 s of CPU time, and another when a handler is interrupted, in case it is sleeping or waiting for
+the network.
 """
 
 from __future__ import annotations
@@ -39,25 +39,25 @@ _set_exception.argtypes = (ctypes.c_ulong, ctypes.py_object)
 _set_exception.restype = ctypes.c_int
 
 LOOKS_PER_LIMIT = 10
-"""So that a limit is kept to a tenth."""
+"""Checks per time limit, which makes the limit accurate to 10 %."""
 
 SHORTEST_LOOK_S, LONGEST_LOOK_S = 0.01, 0.1
-"""Bounds of the time between looks: a look costs 2 us and one switch of threads. In the longest a
-handler can queue about a million messages."""
+"""Bounds of the check interval. A check costs 2 us and one thread switch. In the longest interval,
+a handler can queue about a million messages."""
 
 REST_S = 5.0
-"""Time between looks while no handler runs; the next slice ends it."""
+"""The check interval while no handler runs; the next slice wakes the watchdog."""
 
 AGAIN_S = 1.0
-"""Pause until a handler is interrupted again for what it queued: the exception may have hit a
-callback in which Python prints it and goes on."""
+"""The delay before a flooding handler is interrupted again: the exception may have hit a callback
+in which Python prints it and continues."""
 
 STALL_S = 1.0
-"""A longer gap between two looks was a call that held the interpreter lock. That call is over, and
-may have been another thread's, so once the handler gets this much time to return its result."""
+"""A longer gap between checks means that a call held the GIL. That call has finished, and may have
+been another thread's, so the handler gets this much extra time, once, to return."""
 
 TURN_S = 0.1
-"""CPU time of the process until other threads have a turn, whatever the main thread does."""
+"""The CPU time after which other threads get to run, whatever the main thread is doing."""
 
 
 class Interrupted(BaseException):
@@ -65,11 +65,11 @@ class Interrupted(BaseException):
 
 
 class Watch:
-    """What one scheduler shows to the watchdog. Written by the scheduler's thread only.
+    """One scheduler's state as the watchdog sees it. Only the scheduler's thread writes it.
 
     Attributes:
-        may_last: Tells whether what is called always returns: then it has no limit of time.
-        flooded: The handler that was interrupted last had filled the queue.
+        may_last: Returns whether a target always returns, and so has no time limit.
+        flooded: The most recently interrupted handler had filled the queue.
     """
 
     def __init__(
@@ -79,13 +79,7 @@ class Watch:
         queue: Sized = (),
         most_entries: int | None = None,
     ) -> None:
-        """Watch handlers.
-
-        Args:
-            limit_s: Limit in seconds per handler; None: as long as it takes.
-            queue: What handlers add to.
-            most_entries: How long the queue may be; None: as long as it gets.
-        """
+        """Limit each handler to ``limit_s`` and the queue to ``most_entries``; None: no limit."""
         self.limit_s = limit_s
         self.queue = queue
         self.most_entries = most_entries
@@ -100,7 +94,7 @@ class Watch:
             _watchdog.add(self)
 
     def begin(self, entries: Any) -> None:
-        """Tell that a slice begins to iterate over its queue on this thread."""
+        """Record that a slice starts iterating over its queue on this thread."""
         self.entries = entries
         self._seen = None
         self.running.append(threading.get_ident())
@@ -108,7 +102,7 @@ class Watch:
             _watchdog.wake()
 
     def end(self) -> None:
-        """Tell that no handler runs any more."""
+        """Record that no handler is running."""
         self.running.clear()
 
     def close(self) -> None:
@@ -129,7 +123,7 @@ class Watch:
         elif self._floods(now_s) or self._is_late(now_s, place[1]):
             self.flooded = self._floods(now_s)
             self._since_s, self._again_s = now_s, now_s + AGAIN_S
-            # compare and raise, in C: see the module's text
+            # compare and raise in C; see the module docstring
             still = map(operator.eq, map(operator.call, (entries.__reduce__,)), (place[1],))
             if list(map(_set_exception, compress(self.running, still), (Interrupted,))):
                 _watchdog.reach_main_thread()
@@ -138,7 +132,7 @@ class Watch:
         if self.limit_s is None or now_s - self._since_s <= self.limit_s:
             return False
         _, (queue,), following = position
-        # a call outside of the queue (a close) stands alone, and its iterator at the beginning
+        # a call outside the queue (a close handler) has its own one-item iterator
         return following < 2 or not self.may_last(queue[following - 2])
 
     def _floods(self, now_s: float) -> bool:
@@ -147,7 +141,7 @@ class Watch:
 
 
 class _Watchdog:
-    """The thread; started with the first watch, ends with the last."""
+    """The watchdog thread, which starts with the first watch and exits with the last."""
 
     def __init__(self) -> None:
         self._watches: weakref.WeakSet[Watch] = weakref.WeakSet()
@@ -173,7 +167,7 @@ class _Watchdog:
                 self._tick = start_cpu_ticks(TURN_S)
 
     def reach_main_thread(self) -> None:
-        """Let the main thread take its exception now, also out of a call that waits."""
+        """Make the main thread receive its exception now, even in a blocking call."""
         if (tick := self._tick) is not None:
             signal_main_thread(tick)
 
@@ -187,7 +181,7 @@ class _Watchdog:
             self._changed.wait(pause_s)
 
     def _look(self) -> float | None:
-        """Look at all watches; return seconds until the next look, None when there are none."""
+        """Check all watches; return the seconds until the next check, or None if there are none."""
         with self._lock:
             watches = list(self._watches)
             if not watches:
@@ -201,7 +195,7 @@ class _Watchdog:
         for watch in watches:
             watch.look(now_s)
         was_woken, self._was_woken = self._was_woken, False
-        self.is_resting = not was_woken  # before the look: a slice that begins later sees it
+        self.is_resting = not was_woken  # set first, so that a later slice sees it
         if self.is_resting and not any(watch.running for watch in watches):
             return REST_S
         self.is_resting = False

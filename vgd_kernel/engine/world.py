@@ -1,4 +1,4 @@
-"""What all nodes of a run share."""
+"""`World`, the container for the nodes and the components of a run."""
 
 from __future__ import annotations
 
@@ -37,37 +37,29 @@ Closer = Callable[[], Awaitable[None] | None]
 
 @dataclass(slots=True)
 class World:
-    """What all nodes of a run share; a deployment changes the plan, and what follows from it.
+    """The nodes and components of a run. A deployment replaces the plan and its derived data.
 
     Attributes:
-        run_id: Id of the run.
-        plan: What runs.
-        readers: Ids of the nodes by which no message is changed.
-        order: Which nodes need not take turns.
-        nodes: The running nodes, by id.
-        clock: The run's time.
-        rng: The run's random numbers.
-        activity: Tasks.
-        timers: Timers.
-        reports: Events, statuses, errors.
-        contexts: Context stores and node states.
-        links: Calls of link in nodes.
-        limits: How much may wait in each flow.
-        services: Protocol to implementation.
-        new_id: Returns a fresh id, 16 hex digits.
-        new_ids: Returns what makes so many of them, for what is handled now.
-        source_id: Returns the id of a message that a node sends on its own.
-        send_all: Sends messages to port 0 of a node, each when its turn comes.
-        fire: Returns what takes due timers of a node.
-        queue: What is handled next.
-        lineage: Returns from which messages and nodes an id comes.
-        run_name: Name of the run.
-        closers: What nodes want called at stop, in order of registration.
-        run_closers: The same, for what outlasts deployments.
-        commons: What nodes share and offer.
-        custody: Of the messages that sources expect an acknowledgement for.
-        witnesses: Id of a message to who waits for what becomes of it.
-        hooks_read_payloads: Tells whether a hook may look into messages.
+        readers: The IDs of the nodes that never modify a message.
+        order: The nodes that need not take turns.
+        nodes: The running nodes, by ID.
+        activity: The running tasks.
+        reports: Dispatches events, statuses and errors.
+        contexts: The context stores and node states.
+        links: Routes link calls.
+        limits: The queue limits of the flows.
+        services: The implementation of each service protocol.
+        new_id: Returns a new ID of 16 hex digits.
+        new_ids: Returns a function that creates IDs in bulk for the current delivery.
+        source_id: Returns an ID for a message that a node originates.
+        send_all: Sends messages to a node's port 0, creating each lazily.
+        fire: Returns the inbox for a node's due timers.
+        lineage: Returns the origins of a message ID.
+        closers: The close handlers of nodes, in order of registration.
+        run_closers: Close handlers that outlast deployments, and run when the run stops.
+        custody: Tracks the messages whose sources expect an acknowledgement.
+        witnesses: The stream observer of each message, by message ID.
+        hooks_read_payloads: Returns whether any hook may read payloads.
     """
 
     run_id: str
