@@ -12,7 +12,7 @@ from vgd_kernel.model.deferred import Deferred
 from vgd_kernel.services.inspection.node_data import NodeData
 from vgd_kernel.services.inspection.table_view import DeferredView, TableView, is_table
 
-_MOST_NAMES = 100
+_MAX_NAMES = 100
 _SAMPLE_ROWS = 3
 
 
@@ -29,7 +29,7 @@ def of_node(id: str, data: NodeData, privacy: Privacy) -> Iterator[str]:
 def of_message(msg: Mapping[str, Any], privacy: Privacy) -> str:
     """Describe the payload of a message, and name its other properties."""
     others = [key for key in map(str, msg) if key not in ("payload", "topic") and key[:1] != "_"]
-    rest = privacy.text(f"; msg also has {', '.join(others[:_MOST_NAMES])}") if others else ""
+    rest = privacy.text(f"; msg also has {', '.join(others[:_MAX_NAMES])}") if others else ""
     return of_value(msg.get("payload"), privacy) + rest
 
 
@@ -38,13 +38,13 @@ def of_value(value: Any, privacy: Privacy) -> str:
     if isinstance(value, list) or not is_table(value):
         return privacy.text(_type_of(value)) + _example(value, privacy)
     view = DeferredView(value) if isinstance(value, Deferred) else TableView(value)
-    head = view.rows(range(_SAMPLE_ROWS), range(_MOST_NAMES))["cells"]
+    head = view.rows(range(_SAMPLE_ROWS), range(_MAX_NAMES))["cells"]
     return of_table({**view.describe(), "head": head}, privacy)
 
 
 def of_table(summary: Mapping[str, Any], privacy: Privacy) -> str:
     """Describe a table by its ``columns``, with name and type, and the rows in its ``head``."""
-    columns = summary["columns"][:_MOST_NAMES]
+    columns = summary["columns"][:_MAX_NAMES]
     types = ", ".join(f"{column['name']} ({column['type']})" for column in columns)
     if more := len(summary["columns"]) - len(columns):
         types += f" and {more} more"
@@ -70,7 +70,7 @@ def _type_of(value: Any, depth: int = 3) -> str:
         # other keys, such as addresses and dates, are data rather than names of fields
         fields = {
             key if str(key).isidentifier() else "<key>": _type_of(item, depth - 1)
-            for key, item in islice(value.items(), _MOST_NAMES)
+            for key, item in islice(value.items(), _MAX_NAMES)
         }
         return "dict {" + ", ".join(f"{key}: {kind}" for key, kind in fields.items()) + "}"
     if isinstance(value, list) and value and depth:

@@ -24,8 +24,8 @@ PRIVATE_FIELDS = frozenset({"credentials", "snapshot", "vgd"})
 """A model neither reads nor writes them; ``vgd`` holds pins and test cases."""
 
 _STRUCTURE = frozenset({"id", "type", "z", "wires"})
-_LONGEST_ERROR = 1000
-_LONGEST_VALUE = 200
+_MAX_ERROR_CHARS = 1000
+_MAX_VALUE_CHARS = 200
 _SAMPLE_ITEMS = 3
 _SAMPLE_KEYS = 100
 
@@ -65,7 +65,7 @@ class Privacy:
     def error(self, text: str) -> str:
         """Return an error's text; without consent only its class, because texts quote values."""
         if self.has_consent:
-            return self.text(text)[:_LONGEST_ERROR]
+            return self.text(text)[:_MAX_ERROR_CHARS]
         classes = (name for name in re.findall(r"\b\w+Error\b", text) if hasattr(builtins, name))
         return f"{next(classes, 'An error')} (the user has not shared its text)"
 
@@ -81,7 +81,7 @@ class Privacy:
         if isinstance(value, list | tuple) and depth:
             return [self.sample(item, depth - 1) for item in value[:_SAMPLE_ITEMS]]
         if isinstance(value, str):  # cut last: a part of a secret would not be recognized
-            return self.text(value[:100_000])[:_LONGEST_VALUE]
+            return self.text(value[:100_000])[:_MAX_VALUE_CHARS]
         is_plain = value is None or isinstance(value, int | float)
         return value if is_plain else f"<{type(value).__name__}>"
 

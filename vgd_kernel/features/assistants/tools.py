@@ -26,7 +26,7 @@ from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.rights import PERMISSIONS
 from vgd_kernel.services.client import Client
 
-MOST_CHARS = 400_000
+MAX_CHARS = 400_000
 """The limit for one response: about 100,000 tokens, more than an assistant should get."""
 
 INSTRUCTIONS = (
@@ -205,9 +205,9 @@ class PlatformServer(MCPServer[Any]):
                 text = await asyncio.to_thread(call, arguments)
             except VgdError as error:
                 raise ToolError(str(error)) from None
-            if len(text) > MOST_CHARS:
+            if len(text) > MAX_CHARS:
                 raise ToolError(
-                    f"The response has {len(text):,} characters; the limit is {MOST_CHARS:,}. "
+                    f"The response has {len(text):,} characters; the limit is {MAX_CHARS:,}. "
                     "Request less data."
                 )
             return text

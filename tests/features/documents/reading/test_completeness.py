@@ -17,7 +17,7 @@ from pypdf.generic import ArrayObject, DictionaryObject, NameObject, TextStringO
 from sample_documents import compound_file, pdf, scan, workbook
 
 from vgd_kernel.features.documents.model import citation
-from vgd_kernel.features.documents.reading import legacy, ocr
+from vgd_kernel.features.documents.reading import ocr, office
 from vgd_kernel.features.documents.reading.reader import Reader
 from vgd_kernel.model.errors import FlowError
 
@@ -336,7 +336,7 @@ def test_an_outlook_message_is_read():
 
 
 def test_office_97_files_name_their_unread_parts_and_their_password():
-    assert legacy.gaps(compound_file({"WordDocument": bytes(0x64) + b"\x09"})) == [
+    assert office.gaps(compound_file({"WordDocument": bytes(0x64) + b"\x09"})) == [
         "these parts were not read: text boxes. Save it as .docx"
     ]
     with pytest.raises(FlowError, match="without a password"):

@@ -167,7 +167,7 @@ def test_what_cannot_be_read_is_named_with_the_cause(name, data, reason):
 
 
 def test_a_file_that_unpacks_to_too_much_is_not_unpacked(monkeypatch):
-    monkeypatch.setattr(context, "MOST_UNPACKED_BYTES", 2**20)
+    monkeypatch.setattr(context, "MAX_UNPACKED_BYTES", 2**20)
     file = io.BytesIO()
     with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as package:
         package.writestr("word/document.xml", bytes(2**21))
@@ -191,7 +191,7 @@ def test_a_url_is_read_by_its_media_type_within_limits(tmp_path, monkeypatch):
     (tmp_path / "guide").mkdir()
     (tmp_path / "guide/index.html").write_text("<h1>Pump</h1>It runs.")
     (tmp_path / "large.txt").write_bytes(b"x" * (2**20 + 1))
-    monkeypatch.setattr(reader, "MOST_BYTES", 2**20)
+    monkeypatch.setattr(reader, "MAX_BYTES", 2**20)
     handler = partial(SimpleHTTPRequestHandler, directory=tmp_path)
     with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()

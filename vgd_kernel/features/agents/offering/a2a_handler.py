@@ -20,7 +20,7 @@ from a2a.utils.task import apply_history_length, validate_history_length, valida
 
 from vgd_kernel.features.agents.offering.a2a_formats import choose, is_legacy, request_of
 from vgd_kernel.features.agents.offering.a2a_push import PushGuard
-from vgd_kernel.features.agents.offering.a2a_tasks import ARTIFACT, ENDS, RESTS, Job, Tasks
+from vgd_kernel.features.agents.offering.a2a_tasks import ARTIFACT, ENDS, RESTS, TaskEntry, Tasks
 from vgd_kernel.features.agents.offering.context import CALLER, Offering
 from vgd_kernel.features.agents.offering.gate import RefusalError
 from vgd_kernel.features.agents.offering.needs import answer_from
@@ -41,7 +41,7 @@ class Handler(RequestHandler):
         self._tasks = tasks
         self._guard = guard
 
-    def _job(self, id: str, context: ServerCallContext) -> Job:
+    def _job(self, id: str, context: ServerCallContext) -> TaskEntry:
         job = self._tasks.jobs.get(id)
         if job is None or job.owner != context.state[CALLER]:
             raise errors.TaskNotFoundError
@@ -79,7 +79,7 @@ class Handler(RequestHandler):
     @contextlib.asynccontextmanager
     async def _sending(
         self, params: Any, context: ServerCallContext, *, is_told: bool
-    ) -> AsyncGenerator[tuple[Job, Any, types.Task]]:
+    ) -> AsyncGenerator[tuple[TaskEntry, Any, types.Task]]:
         """Send a message to the flow; yield the job, its event queue and the prior task."""
         validate_history_length(params.configuration)
         calls, tasks, message = self._offering.calls, self._tasks, params.message
@@ -215,7 +215,7 @@ class Handler(RequestHandler):
         raise errors.UnsupportedOperationError("This agent has no extended card.")
 
 
-def _answer_in(job: Job, message: types.Message, request: dict[str, Any]) -> Any:
+def _answer_in(job: TaskEntry, message: types.Message, request: dict[str, Any]) -> Any:
     """Return what a further message of a task answers."""
     if message.context_id not in ("", job.task.context_id):
         raise FlowError(f"The task belongs to context {job.task.context_id}. Use that context.")
@@ -228,7 +228,7 @@ def _answer_in(job: Job, message: types.Message, request: dict[str, Any]) -> Any
     return job.call.question.accept(answer_from(job.call.question, value))
 
 
-def _add_push(job: Job, config: Config, context: ServerCallContext) -> Config:
+def _add_push(job: TaskEntry, config: Config, context: ServerCallContext) -> Config:
     stored = Config()
     stored.CopyFrom(config)
     stored.task_id, stored.id = job.task.id, config.id or job.task.id
@@ -243,7 +243,7 @@ def _add_push(job: Job, config: Config, context: ServerCallContext) -> Config:
     return stored
 
 
-def _snapshot(job: Job) -> types.Task:
+def _snapshot(job: TaskEntry) -> types.Task:
     task = types.Task()
     task.CopyFrom(job.task)
     if job.streamed:

@@ -56,7 +56,7 @@ _KEY = f"{LASTING}task:"
 
 
 @dataclass(eq=False)
-class Job:
+class TaskEntry:
     """An A2A task with its server-side state.
 
     Attributes:
@@ -87,12 +87,12 @@ class Tasks:
 
     def __init__(self, offering: Offering, pusher: Pusher) -> None:
         """Restore the tasks from the node's state."""
-        self.jobs: dict[str, Job] = {}
+        self.jobs: dict[str, TaskEntry] = {}
         self._ctx, self._calls, self._pusher = offering.ctx, offering.calls, pusher
         self._finished: dict[str, int] = {}
         for key, record in list(self._ctx.state.items()):
             if key.startswith(_KEY):
-                job = Job(types.Task.FromString(record["task"]), record["owner"])
+                job = TaskEntry(types.Task.FromString(record["task"]), record["owner"])
                 configs = map(types.TaskPushNotificationConfig.FromString, record["pushes"])
                 job.pushes = {config.id: config for config in configs}
                 job.legacy_pushes = set(record.get("legacy_pushes", ()))
@@ -112,31 +112,31 @@ class Tasks:
             for queue in job.listeners:
                 queue.put_nowait(None)
 
-    def add(self, call: IncomingCall, message: types.Message, context_id: str) -> Job:
+    def add(self, call: IncomingCall, message: types.Message, context_id: str) -> TaskEntry:
         """Return the task for a new call."""
         task = types.Task(id=call.id, context_id=context_id)
-        job = self.jobs[call.id] = Job(task, call.caller, is_known=False)
+        job = self.jobs[call.id] = TaskEntry(task, call.caller, is_known=False)
         self.note(job, message)
         task.status.state = TaskState.TASK_STATE_SUBMITTED
         task.status.timestamp.FromNanoseconds(int(self._ctx.time() * 1000) * 10**6)
         self._attach(job, call)
         return job
 
-    def note(self, job: Job, message: types.Message) -> None:
+    def note(self, job: TaskEntry, message: types.Message) -> None:
         """Add a message to the history of a task."""
         job.task.history.append(message)
         job.task.history[-1].task_id = job.task.id
         job.task.history[-1].context_id = job.task.context_id
 
-    def _attach(self, job: Job, call: IncomingCall) -> None:
+    def _attach(self, job: TaskEntry, call: IncomingCall) -> None:
         job.call, call.listener = call, partial(self._on_event, job, call)
 
-    async def persist(self, job: Job) -> None:
+    async def persist(self, job: TaskEntry) -> None:
         """Wait until the task's current state is stored."""
         job.is_known = True
         await self._ctx.persist(*self._store(job))
 
-    def _store(self, job: Job) -> list[str]:
+    def _store(self, job: TaskEntry) -> list[str]:
         if job.task.id not in self.jobs:
             return []
         pushes = [config.SerializeToString() for config in job.pushes.values()]
@@ -145,13 +145,13 @@ class Tasks:
         self._ctx.state[_KEY + job.task.id] = record
         return [_KEY + job.task.id, *([self._calls.keep(job.call)] if job.call else [])]
 
-    def listen(self, job: Job) -> asyncio.Queue[Any]:
+    def listen(self, job: TaskEntry) -> asyncio.Queue[Any]:
         """Return a queue of the events from now on, for `events`."""
         job.listeners.append(asyncio.Queue())
         return job.listeners[-1]
 
     async def events(
-        self, job: Job, queue: asyncio.Queue[Any], until: tuple[int, ...]
+        self, job: TaskEntry, queue: asyncio.Queue[Any], until: tuple[int, ...]
     ) -> AsyncIterator[Any]:
         """Yield the events of a queue up to one of these states, or until the node stops."""
         while (event := await queue.get()) is not None:
@@ -162,7 +162,7 @@ class Tasks:
             if is_status and event.status.state in until:
                 return
 
-    def set_status(self, job: Job, state: Any, parts: list[types.Part] | None = None) -> None:
+    def set_status(self, job: TaskEntry, state: Any, parts: list[types.Part] | None = None) -> None:
         """Change the state of a task and notify its listeners."""
         task = job.task
         status = types.TaskStatus(
@@ -173,20 +173,22 @@ class Tasks:
         ids = {"task_id": task.id, "context_id": task.context_id}
         self._publish(job, types.TaskStatusUpdateEvent(status=status, **ids))
 
-    def _publish(self, job: Job, event: Any, *, is_pushed: bool = True) -> None:
+    def _publish(self, job: TaskEntry, event: Any, *, is_pushed: bool = True) -> None:
         for queue in job.listeners:
             queue.put_nowait(event)
         if is_pushed:
             self._push(job, event)
 
-    def _push(self, job: Job, event: Any) -> None:
+    def _push(self, job: TaskEntry, event: Any) -> None:
         for config in job.pushes.values():
             if config.id not in job.legacy_pushes:
                 self._pusher.push(config, MessageToDict(to_stream_response(event)))
             elif isinstance(event, types.TaskStatusUpdateEvent):
                 self._pusher.push(config, legacy_notification(job.task))
 
-    def _artifact(self, job: Job, parts: list[types.Part], *, append: bool, is_last: bool) -> Any:
+    def _artifact(
+        self, job: TaskEntry, parts: list[types.Part], *, append: bool, is_last: bool
+    ) -> Any:
         return types.TaskArtifactUpdateEvent(
             task_id=job.task.id,
             context_id=job.task.context_id,
@@ -195,7 +197,7 @@ class Tasks:
             last_chunk=is_last,
         )
 
-    def _on_event(self, job: Job, call: IncomingCall, kind: str, payload: Any) -> None:
+    def _on_event(self, job: TaskEntry, call: IncomingCall, kind: str, payload: Any) -> None:
         if kind == TURN:
             self._turn(job, call)
         elif kind == PROGRESS:
@@ -207,7 +209,7 @@ class Tasks:
             event = self._artifact(job, parts, append=append, is_last=False)
             self._publish(job, event, is_pushed=False)
 
-    def _turn(self, job: Job, call: IncomingCall) -> None:
+    def _turn(self, job: TaskEntry, call: IncomingCall) -> None:
         outcome, question, state = call.outcome, call.question, job.task.status.state
         if isinstance(outcome, CallFailedError):
             self._finish(job, _ENDS_BY_CODE.get(outcome.code, TaskState.TASK_STATE_FAILED), outcome)
@@ -230,10 +232,10 @@ class Tasks:
             job.task.history.append(job.task.status.message)
             self._ctx.spawn(self.persist(job))
 
-    def _is_new(self, job: Job, question: str) -> bool:
+    def _is_new(self, job: TaskEntry, question: str) -> bool:
         return bool(job.task.status.message.parts[0].metadata["question"] != question)
 
-    def _complete(self, job: Job, answer: Answer) -> None:
+    def _complete(self, job: TaskEntry, answer: Answer) -> None:
         parts, streamed = parts_of(answer), "".join(job.streamed)
         if answer.reply in ("status", "message", "rejected"):
             job.is_message = answer.reply == "message"
@@ -253,7 +255,7 @@ class Tasks:
             self._publish(job, whole)
         self._finish(job, TaskState.TASK_STATE_COMPLETED, [])
 
-    def _finish(self, job: Job, state: Any, remark: object) -> None:
+    def _finish(self, job: TaskEntry, state: Any, remark: object) -> None:
         parts = remark if isinstance(remark, list) else [types.Part(text=str(remark))]
         self.set_status(job, state, parts)
         keys = [self._calls.release(job.call)] if job.call else []

@@ -37,7 +37,7 @@ async def serving(offering: Offering) -> AsyncIterator[AsgiApp]:
     routes = [
         Route("/openapi.json", api.openapi),
         Route("/tools/{name}", api.begin, methods=["POST"]),
-        Route("/calls/{id}", api.go_on, methods=["GET", "POST", "DELETE"]),
+        Route("/calls/{id}", api.resume, methods=["GET", "POST", "DELETE"]),
     ]
     yield Starlette(routes=routes, exception_handlers={FlowError: _refused})
 
@@ -71,7 +71,7 @@ class _Api:
         self._calls.send(call, entry)
         return await self._follow(request, call)
 
-    async def go_on(self, request: Request) -> Response:
+    async def resume(self, request: Request) -> Response:
         call = self._calls.get(request.path_params["id"], request.scope[CALLER].name, "http")
         if call is None:
             raise RefusalError(

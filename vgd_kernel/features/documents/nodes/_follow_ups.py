@@ -13,8 +13,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.model.witness import witnessing
 
-MOST_TOPIC_CHARACTERS, MOST_ANSWER_CHARACTERS = 300, 120
-MOST_OWN_WORDS = 3
+MAX_TOPIC_CHARS, MAX_ANSWER_CHARS = 300, 120
+MAX_CONTENT_WORDS = 3
 """In a question with more content words, a pronoun usually refers to one of those."""
 
 _PRONOUNS = """it its they them their he him his she her this that these those there one more else
@@ -39,10 +39,10 @@ _REWRITE = (
 class Memory:
     """The earlier exchanges of a message: its ``history``, or else those of its ``session``."""
 
-    def __init__(self, ctx: Context, most_exchanges: int) -> None:
+    def __init__(self, ctx: Context, max_exchanges: int) -> None:
         self._ctx = ctx
-        self._is_on = most_exchanges > 0
-        self._sessions = Sessions(ctx, most_exchanges)
+        self._is_on = max_exchanges > 0
+        self._sessions = Sessions(ctx, max_exchanges)
         self._has_warned = False
 
     def _recall(self, msg: Message) -> tuple[str, list[list[Turn]]]:
@@ -100,7 +100,7 @@ def refers_back(question: str) -> bool:
         word[0].isupper() for word in question[: pronoun.start()].split()[1:] if word != "I"
     )
     size = sum(len(word) > 3 for word in own) + unspaced // 5
-    return size <= MOST_OWN_WORDS and not names_subject
+    return size <= MAX_CONTENT_WORDS and not names_subject
 
 
 def continues(question: str) -> bool:
@@ -110,7 +110,7 @@ def continues(question: str) -> bool:
     (True, False)
     """
     rest = _CONTINUATION.fullmatch(question.strip())
-    return rest is not None and rest[1].islower() and len(rest[1].split()) <= MOST_OWN_WORDS + 1
+    return rest is not None and rest[1].islower() and len(rest[1].split()) <= MAX_CONTENT_WORDS + 1
 
 
 def _has_subject(question: str) -> bool:
@@ -125,8 +125,8 @@ def with_topic(question: str, exchanges: Sequence[Sequence[Turn]]) -> str:
     if topic is not topics[-1] and not continues(question):  # "And parking?" may be a new subject
         question = f"{topics[-1][0]['content']} {question}"
     answer = topic[-1]["content"].partition("\n\n")[0] if len(topic) > 1 else ""
-    answer = without_citations(answer).lstrip("> ")[:MOST_ANSWER_CHARACTERS]
-    return " ".join(filter(None, (topic[0]["content"][:MOST_TOPIC_CHARACTERS], answer, question)))
+    answer = without_citations(answer).lstrip("> ")[:MAX_ANSWER_CHARS]
+    return " ".join(filter(None, (topic[0]["content"][:MAX_TOPIC_CHARS], answer, question)))
 
 
 def without_citations(answer: str) -> str:
@@ -134,7 +134,7 @@ def without_citations(answer: str) -> str:
     return re.sub(r" ?(?<![A-Za-z_])\[\d{1,4}(?:, ?\d{1,4})*\]", "", answer)
 
 
-def rewriting(question: str, exchanges: Sequence[Sequence[Turn]]) -> list[Turn]:
+def rewrite_prompt(question: str, exchanges: Sequence[Sequence[Turn]]) -> list[Turn]:
     """Return the turns that ask a model for a standalone question."""
     lines = [f"{turn['role']}: {turn['content'][:500]}" for each in exchanges[-6:] for turn in each]
     return [

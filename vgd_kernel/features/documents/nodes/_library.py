@@ -34,10 +34,10 @@ ResultT = TypeVar("ResultT")
 BATCH = 32
 """Texts per batch; progress is reported, and cancellation is possible, between batches."""
 
-MOST_CACHED = 10_000
+MAX_CACHED = 10_000
 """Vectors of attached passages that a node keeps for follow-up questions."""
 
-MOST_LISTED = 200
+MAX_LISTED = 200
 
 HUB = "huggingface.co", 443
 """The host that a policy must allow for a model to be downloaded."""
@@ -111,9 +111,9 @@ async def contents_of(service: FindService, file: str, collection: str) -> list[
         f"{_counted(sum(sources.values()), 'passage')} from {_counted(len(sources), 'source')}"
     )
     summary += f", embedded with {model_parts(model)[0]}." if model else "."
-    if len(sources) > MOST_LISTED:
-        summary += f" The first {MOST_LISTED} are listed."
-    listed = list(sources.items())[:MOST_LISTED]
+    if len(sources) > MAX_LISTED:
+        summary += f" The first {MAX_LISTED} are listed."
+    listed = list(sources.items())[:MAX_LISTED]
     return [summary, *(f"{_counted(count, 'passage')}\t{source}" for source, count in listed)]
 
 
@@ -225,7 +225,7 @@ class Library:
             finally:
                 self._ctx.status()
             self._cached.update(zip(keys, (each["vector"] for each in documents), strict=True))
-            for key in list(self._cached)[:-MOST_CACHED]:
+            for key in list(self._cached)[:-MAX_CACHED]:
                 del self._cached[key]
         return await self._place.call(Library._search_among, documents, query)
 

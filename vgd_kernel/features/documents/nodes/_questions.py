@@ -11,7 +11,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.well_formed import well_formed
 
-MOST_CHARACTERS = 20_000
+MAX_CHARACTERS = 20_000
 
 
 def question_in(value: Any, place: str) -> str:
@@ -26,9 +26,9 @@ def question_in(value: Any, place: str) -> str:
         text = value.get("question", value.get("query", only))
     if not isinstance(text, str) or not text.strip():
         raise FlowError(f"Got {str(value)[:60]!r} in {place}; expected a question as a string.")
-    if len(text) > MOST_CHARACTERS:
+    if len(text) > MAX_CHARACTERS:
         raise FlowError(
-            f"The question has {len(text):,} characters; the limit is {MOST_CHARACTERS:,}."
+            f"The question has {len(text):,} characters; the limit is {MAX_CHARACTERS:,}."
         )
     return str(well_formed(text.strip()))
 

@@ -15,7 +15,7 @@ from vgd_kernel.features.documents.nodes._specs import COLOR
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.form import hint
 
-_JOINTS = tuple(map(re.compile, (r"\n[ \t]*\n", r"[.!?]\s|[。！？]", r"\n", r"\s")))
+_BOUNDARIES = tuple(map(re.compile, (r"\n[ \t]*\n", r"[.!?]\s|[。！？]", r"\n", r"\s")))
 """Paragraphs, sentences, lines, words. Lines come late: in a PDF they end anywhere."""
 
 _TABLE = re.compile(r"^(?=.*\|)(.+)\n(?=.*\|)(?=.*-)([-|: \t\r]+)((?:\n(?=.*\|).+)+)", re.M)
@@ -87,31 +87,31 @@ def split_text(text: str, size: int, overlap: int) -> list[str]:
             _split_table(table, size),
         ]
         done = table.end()
-    pieces: list[str] = []
+    chunks: list[str] = []
     for part in (*parts, _split_prose(text[done:], size, overlap)):
-        if pieces and part and len(pieces[-1]) + len(part[0]) + 2 <= size:
-            pieces[-1] += f"\n\n{part.pop(0)}"
-        pieces += part
-    return pieces
+        if chunks and part and len(chunks[-1]) + len(part[0]) + 2 <= size:
+            chunks[-1] += f"\n\n{part.pop(0)}"
+        chunks += part
+    return chunks
 
 
 def _split_table(table: re.Match[str], size: int) -> list[str]:
     """Return groups of rows under the header; a row that does not fit there names its columns."""
     names, *rows = re.sub(" {2,}", " ", table[1] + table[3]).split("\n")
     header = f"{names}\n{re.sub('-{4,}', '---', table[2])}"
-    pieces: list[str] = []
+    chunks: list[str] = []
     for row in rows:
-        if pieces and pieces[-1].startswith(header) and len(pieces[-1]) + len(row) < size:
-            pieces[-1] += f"\n{row}"
+        if chunks and chunks[-1].startswith(header) and len(chunks[-1]) + len(row) < size:
+            chunks[-1] += f"\n{row}"
         elif len(header) + len(row) < size:
-            pieces.append(f"{header}\n{row}")
+            chunks.append(f"{header}\n{row}")
         else:
             for at, line in enumerate(_named_cells(names, row, size)):
-                if at and len(pieces[-1]) + len(line) < size:
-                    pieces[-1] += f"\n{line}"
+                if at and len(chunks[-1]) + len(line) < size:
+                    chunks[-1] += f"\n{line}"
                 else:
-                    pieces.append(line)
-    return pieces
+                    chunks.append(line)
+    return chunks
 
 
 def _named_cells(header: str, row: str, size: int) -> Iterator[str]:
@@ -127,26 +127,26 @@ def _named_cells(header: str, row: str, size: int) -> Iterator[str]:
 
 
 def _split_prose(text: str, size: int, overlap: int) -> list[str]:
-    text, pieces, start, end = text.strip(), [], 0, 0
+    text, chunks, start, end = text.strip(), [], 0, 0
     while len(text) - start > size:
         end = _end(text, max(start + size // 3, end + 1), start + size)
-        pieces.append(text[start:end])
+        chunks.append(text[start:end])
         start = _start(text, max(end - overlap, (start + end + 1) // 2), end)
-    pieces.append(text[start:])
-    return [piece.strip() for piece in pieces if piece.strip()]
+    chunks.append(text[start:])
+    return [chunk.strip() for chunk in chunks if chunk.strip()]
 
 
 def _end(text: str, earliest: int, latest: int) -> int:
-    for joint in _JOINTS:
-        if ends := [match.end() for match in joint.finditer(text, earliest, latest)]:
+    for boundary in _BOUNDARIES:
+        if ends := [match.end() for match in boundary.finditer(text, earliest, latest)]:
             return ends[-1]
     return latest
 
 
 def _start(text: str, earliest: int, end: int) -> int:
     """Return where the overlap begins: with a sentence if it can, never within a word."""
-    for joint in _JOINTS:
-        match = joint.search(text, max(0, earliest - 2), end)
+    for boundary in _BOUNDARIES:
+        match = boundary.search(text, max(0, earliest - 2), end)
         if match and earliest <= match.end() < end:
             return match.end()
     return end

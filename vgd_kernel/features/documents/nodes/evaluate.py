@@ -24,7 +24,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import Browse
 from vgd_kernel.model.guard import Reach
 
-MOST_OPEN = 64
+MAX_OPEN = 64
 """The limit of incomplete runs; a run with a failed question never completes."""
 
 _OF_ONE_QUESTION = ("parts", "case", "question", "sources", "passages", "cited", "usage")
@@ -126,7 +126,7 @@ class Evaluate(Node):
             counts[id] = parts.get("count") or counts.get(id, 0)
             if len(rows) != counts[id]:
                 ctx.status("blue", "dot", f"{len(rows)} of {counts[id] or '…'}")
-                if len(runs) > MOST_OPEN:
+                if len(runs) > MAX_OPEN:
                     oldest = next(iter(runs))
                     del runs[oldest], counts[oldest]
                 return None

@@ -27,7 +27,7 @@ from vgd_kernel.model.guard import Reach, guard_of, hosts_named
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.well_formed import well_formed
 
-MOST_LOGGED = 20
+MAX_LOGGED = 20
 """The limit of skipped files that are logged per folder; the message lists all."""
 
 
@@ -113,7 +113,7 @@ class Load(Node):
 
     def start(self, ctx: Context) -> Receive:
         """Set no concurrency limit: a full node pauses its flow's sources, including itself."""
-        return ctx.parallel(Loading(ctx, self).work, at_once=sys.maxsize)
+        return ctx.parallel(LoadHandler(ctx, self).work, at_once=sys.maxsize)
 
 
 class Item(NamedTuple):
@@ -135,7 +135,7 @@ class Plan(NamedTuple):
     """Lets a store distinguish removed files from those that were not read."""
 
 
-class Loading:
+class LoadHandler:
     """Handles a load node's messages: resolves the path, and sends one message per file."""
 
     def __init__(self, ctx: Context, config: Load) -> None:
@@ -146,11 +146,11 @@ class Loading:
         self._service, self._guard = service, guard_of(service)
         self._base = absolute_file(service, "")
         self._patterns = _listed(config.patterns)
-        self._turn = asyncio.Lock()
+        self._lock = asyncio.Lock()
 
     async def work(self, msg: Message) -> Message:
         """Send a message for each file but the last, which is returned."""
-        async with self._turn:
+        async with self._lock:
             try:
                 return await self._load(msg)
             except BaseException:
@@ -159,7 +159,7 @@ class Loading:
 
     async def _load(self, msg: Message) -> Message:
         ctx = self._ctx
-        plan = await self._place.call(Loading._plan, msg)
+        plan = await self._place.call(LoadHandler._plan, msg)
         id, sources = ctx.new_id(), []
         skipped, read = dict(plan.skipped), 0
         gaps: dict[str, list[str]] = {}
@@ -218,13 +218,13 @@ class Loading:
 
         show(status)
         try:
-            return await self._place.call(Loading._read, item, progress)
+            return await self._place.call(LoadHandler._read, item, progress)
         finally:
             ended.set()
 
     def _warn_of_unopened(self, warnings: list[str], msg: Message) -> None:
-        if (more := len(warnings) - MOST_LOGGED) > 1:
-            warnings[MOST_LOGGED:] = [f"{more:,} more were skipped; see msg.loaded.skipped."]
+        if (more := len(warnings) - MAX_LOGGED) > 1:
+            warnings[MAX_LOGGED:] = [f"{more:,} more were skipped; see msg.loaded.skipped."]
         for warning in warnings:
             self._ctx.log(warning, level="warn", msg=msg)
 

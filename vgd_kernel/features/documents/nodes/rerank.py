@@ -35,7 +35,7 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
 
-MOST_PASSAGES = 1000
+MAX_PASSAGES = 1000
 BATCH = 8
 """Passages per batch; cancellation is possible between batches."""
 
@@ -69,7 +69,7 @@ class Rerank(Node):
     )
 
     model: str = text_field(DEFAULT_RERANKER, title="Model")
-    count: int = Field(default=4, ge=1, le=MOST_PASSAGES, title="Passages")
+    count: int = Field(default=4, ge=1, le=MAX_PASSAGES, title="Passages")
     min_score: float = Field(default=0, ge=0, le=1, title="Minimum score")
 
     def reach(self) -> Reach:
@@ -87,8 +87,8 @@ class Rerank(Node):
         async def work(msg: Message) -> Message:
             question, passages = retrieved_question(msg), documents_of(msg.get("payload"))
             question = str(msg.get("search_query") or question)
-            if len(passages) > MOST_PASSAGES:
-                raise FlowError(f"Got {len(passages):,} passages; the limit is {MOST_PASSAGES:,}.")
+            if len(passages) > MAX_PASSAGES:
+                raise FlowError(f"Got {len(passages):,} passages; the limit is {MAX_PASSAGES:,}.")
             try:
                 for start in range(0, len(passages), BATCH):
                     ctx.status("blue", "dot", f"{start} of {len(passages)}")

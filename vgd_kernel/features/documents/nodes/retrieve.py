@@ -15,7 +15,7 @@ from vgd_kernel.features.documents.nodes._follow_ups import (
     Memory,
     continues,
     refers_back,
-    rewriting,
+    rewrite_prompt,
     with_topic,
 )
 from vgd_kernel.features.documents.nodes._library import Library, collections_in, contents_of
@@ -52,9 +52,9 @@ from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
 
-MOST_QUESTIONS = 10_000
-MOST_REWRITTEN_CHARACTERS = 1000
-LEAST_RIVALS = 20
+MAX_QUESTIONS = 10_000
+MAX_REWRITTEN_CHARS = 1000
+MIN_CANDIDATES = 20
 """Passages of the collection that are ranked together with attached ones."""
 
 TOPIC_WEIGHT = 0.3
@@ -153,10 +153,10 @@ class Retrieve(Node):
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the store is opened by the first question."""
-        return ctx.parallel(Retrieving(ctx, self).work, at_once=1)
+        return ctx.parallel(Retriever(ctx, self).work, at_once=1)
 
 
-class Retrieving:
+class Retriever:
     """Handles a retrieve node's messages: one search, or one for each question in a list."""
 
     def __init__(self, ctx: Context, config: Retrieve) -> None:
@@ -172,8 +172,8 @@ class Retrieving:
         questions = payload.to_dict("records") if hasattr(payload, "columns") else payload
         if not isinstance(questions, list) or _is_vector(questions):
             return [[await self._retrieve(msg)]]
-        if not 0 < len(questions) <= MOST_QUESTIONS:
-            raise FlowError(f"Got {len(questions):,} questions; expected 1 to {MOST_QUESTIONS:,}.")
+        if not 0 < len(questions) <= MAX_QUESTIONS:
+            raise FlowError(f"Got {len(questions):,} questions; expected 1 to {MAX_QUESTIONS:,}.")
         parts = {"id": self._ctx.new_id(), "type": "array", "count": len(questions)}
         parts |= {"parts": msg["parts"]} if "parts" in msg else {}
         results = []
@@ -225,7 +225,7 @@ class Retrieving:
             opening = [each | {"score": 0.0, "distance": None} for each in new[:count]]
             return await library.search_among(new, count=count, **query) or opening
         if await library.has(self._config.collection):
-            stored = await self._search(msg, query, max(count, LEAST_RIVALS))
+            stored = await self._search(msg, query, max(count, MIN_CANDIDATES))
         depth = min(1000, len(stored) + count)
         ranked = self._near(await library.search_among([*attached, *stored], count=depth, **query))
         texts = {each["text"] for each in attached}
@@ -263,10 +263,10 @@ class Retrieving:
         if not exchanges or JUST_ATTACHED in msg:
             return question, "", 0
         if self._client is not None:
-            reply = await self._client.ask(self._ctx, rewriting(question, exchanges))
+            reply = await self._client.ask(self._ctx, rewrite_prompt(question, exchanges))
             shared.report(self._ctx, msg, reply.usage)
             msg["search_usage"] = msg.pop("usage")
-            if 0 < len(reply.text.strip()) <= MOST_REWRITTEN_CHARACTERS and not reply.is_truncated:
+            if 0 < len(reply.text.strip()) <= MAX_REWRITTEN_CHARS and not reply.is_truncated:
                 return reply.text.strip(), "", 0
             self._ctx.log("The model did not return a question to search for.", level="warn")
         if refers_back(question) or continues(question):

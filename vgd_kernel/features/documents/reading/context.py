@@ -7,9 +7,9 @@ from dataclasses import dataclass, field, replace
 
 from vgd_kernel.features.documents.model import Document
 
-MOST_DEPTH = 5
-MOST_ATTACHMENTS = 10_000
-MOST_UNPACKED_BYTES = 500 * 2**20
+MAX_DEPTH = 5
+MAX_ATTACHMENTS = 10_000
+MAX_UNPACKED_BYTES = 500 * 2**20
 
 
 @dataclass
@@ -48,24 +48,24 @@ class Reading:
             ValueError: They exceed the limit.
         """
         total = self.usage.unpacked_bytes + size
-        if total > MOST_UNPACKED_BYTES:
+        if total > MAX_UNPACKED_BYTES:
             raise ValueError(
                 f"it is {total >> 20} MB when decompressed; "
-                f"the limit is {MOST_UNPACKED_BYTES >> 20} MB"
+                f"the limit is {MAX_UNPACKED_BYTES >> 20} MB"
             )
         self.usage.unpacked_bytes = total
 
     def attachment(self, name: str, data: bytes, encoding: str = "") -> list[Document]:
         """Return the documents of a file inside this one; what cannot be read is a gap."""
         self.usage.attachments += 1
-        if self.usage.attachments > MOST_ATTACHMENTS:
-            self.gaps.append(f"only the first {MOST_ATTACHMENTS:,} attachments were read")
+        if self.usage.attachments > MAX_ATTACHMENTS:
+            self.gaps.append(f"only the first {MAX_ATTACHMENTS:,} attachments were read")
             return []
         self.progress(name)
         inner = replace(self, depth=self.depth + 1, gaps=[], encoding=encoding or self.encoding)
         try:
-            if inner.depth > MOST_DEPTH:
-                raise ValueError(f"it is nested more than {MOST_DEPTH} files deep")
+            if inner.depth > MAX_DEPTH:
+                raise ValueError(f"it is nested more than {MAX_DEPTH} files deep")
             self.unpack(len(data))
             documents = self.convert(name, data, inner)
         except ValueError as error:

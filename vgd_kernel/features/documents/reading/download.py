@@ -21,7 +21,7 @@ class Download(NamedTuple):
     encoding: str
 
 
-def download(url: str, most_bytes: int, guard: Guard = NO_GUARD) -> Download:
+def download(url: str, max_bytes: int, guard: Guard = NO_GUARD) -> Download:
     """Fetch a URL, following redirects.
 
     Raises:
@@ -37,8 +37,8 @@ def download(url: str, most_bytes: int, guard: Guard = NO_GUARD) -> Download:
                 raise ValueError(
                     f"the server returned {response.status_code} {response.reason_phrase}"
                 )
-            too_large = ValueError(f"it is larger than {most_bytes >> 20} MB")
-            for part in limited(response.iter_bytes(), most_bytes, too_large):
+            too_large = ValueError(f"it is larger than {max_bytes >> 20} MB")
+            for part in limited(response.iter_bytes(), max_bytes, too_large):
                 data += part
                 if time.monotonic() > deadline_s:
                     raise ValueError(f"the download timed out after {TIMEOUT_S:g} s")

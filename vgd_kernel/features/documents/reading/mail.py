@@ -18,7 +18,7 @@ import olefile
 
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr
-from vgd_kernel.features.documents.reading.context import MOST_DEPTH, Reading
+from vgd_kernel.features.documents.reading.context import MAX_DEPTH, Reading
 from vgd_kernel.system.encodings import detect_encoding
 
 _OUTLOOK_HEADERS = {"From": "0C1A", "To": "0E04", "Cc": "0E03", "Subject": "0037"}
@@ -170,7 +170,7 @@ def _outlook(file: Any, root: str, reading: Reading) -> list[Document]:
             documents += ocr.read_pictures([(name, content)], reading)
         elif content:
             documents += reading.attachment(name, content)
-        elif file.exists(f"{nested}__properties_version1.0") and reading.depth < MOST_DEPTH:
+        elif file.exists(f"{nested}__properties_version1.0") and reading.depth < MAX_DEPTH:
             documents += _outlook(file, nested, replace(reading, depth=reading.depth + 1))
         else:
             reading.gaps.append(f"attachment {name} was not read. Save it as a separate file")

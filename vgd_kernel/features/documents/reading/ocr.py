@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from PIL.Image import Image
 
 SIDE_PIXELS = 2000
-LEAST_PIXELS = 40_000
+MIN_PIXELS = 40_000
 """A smaller image in a document is treated as an icon or a logo."""
 
-LEAST_CONFIDENCE = 0.8
-MOST_CACHED = 5000
+MIN_CONFIDENCE = 0.8
+MAX_CACHED = 5000
 
 _lock = threading.Lock()
 _cache: dict[bytes, tuple[list[Line], int]] = {}
@@ -46,7 +46,7 @@ def recognize(image: Image, place: str, reading: Reading) -> list[Line]:
     key = hashlib.sha256(image.tobytes()).digest()
     with _lock:
         if key not in _cache:
-            if len(_cache) >= MOST_CACHED:
+            if len(_cache) >= MAX_CACHED:
                 _cache.popitem()
             _cache[key] = _recognize(image)
         lines, illegible = _cache[key]
@@ -85,7 +85,7 @@ def _legible_length(boxes: list[tuple[Any, str, float]]) -> int:
     return sum(
         len(text)
         for box, text, score in boxes
-        if score >= LEAST_CONFIDENCE and box[2, 0] - box[0, 0] > box[2, 1] - box[0, 1]
+        if score >= MIN_CONFIDENCE and box[2, 0] - box[0, 0] > box[2, 1] - box[0, 1]
     )
 
 
@@ -95,7 +95,7 @@ def _recognize(image: Image) -> tuple[list[Line], int]:
         if _legible_length(boxes) >= 0.7 * sum(len(text) for _, text, _ in boxes):
             break
         boxes = max(boxes, _detect(image.rotate(angle, expand=True)), key=_legible_length)
-    legible = [(box, text) for box, text, score in boxes if score >= LEAST_CONFIDENCE]
+    legible = [(box, text) for box, text, score in boxes if score >= MIN_CONFIDENCE]
     lines: list[Line] = []
     bottom = -1.0
     for box, text in sorted(legible, key=lambda each: each[0][:, 1].mean()):
@@ -136,7 +136,7 @@ def picture_text(data: bytes, name: str, reading: Reading) -> str:
 
     try:
         with Image.open(io.BytesIO(data), formats=_FORMATS) as image:
-            if image.width * image.height < LEAST_PIXELS:
+            if image.width * image.height < MIN_PIXELS:
                 return ""
             if not (remedy := obstacle(reading)):
                 return _text(image, f"picture {name}", reading)

@@ -3,16 +3,24 @@
 from __future__ import annotations
 
 import html
+import io
 import posixpath
 import re
+import struct
 from collections.abc import Iterable, Iterator
 
 import anydoc
+import olefile
 
 from vgd_kernel.features.documents.model import Document
-from vgd_kernel.features.documents.reading import legacy, ocr, tables
+from vgd_kernel.features.documents.reading import ocr, tables
 from vgd_kernel.features.documents.reading.context import PROTECTED, Reading
-from vgd_kernel.features.documents.reading.notation import write_checkbox, write_table
+from vgd_kernel.features.documents.reading.notation import (
+    SUBSCRIPT,
+    SUPERSCRIPT,
+    write_checkbox,
+    write_table,
+)
 from vgd_kernel.features.documents.reading.package import SLIDE, Package
 from vgd_kernel.features.documents.reading.sections import Sections
 
@@ -29,15 +37,15 @@ def read_office(data: bytes, reading: Reading) -> list[Document]:
         ValueError: It is damaged, protected, or exceeds a limit.
     """
     package = Package(data, reading) if data.startswith(b"PK\3\4") else None
-    if data.startswith(legacy.SIGNATURE):
-        reading.gaps += legacy.gaps(data)
+    if data.startswith(OLE_SIGNATURE):
+        reading.gaps += gaps(data)
     format = anydoc.format_from_bytes(data)
     if format is None:
         raise ValueError("it is corrupted, or is not a Word or Excel file or another known format")
     if package:
         data = package.marked()
     elif format == "rtf":
-        data = legacy.marked_rtf(data)
+        data = marked_rtf(data)
     has_cells = format in ("xlsx", "ods")
     if package and b"/spreadsheetml/2006/" in package.parts.get("xl/workbook.xml", b""):
         documents = tables.read_workbook(data, reading.columns)
@@ -154,7 +162,7 @@ class Writer:
                     rows[-1].append(self._text(cell.blocks, "\n\n"))
                 else:  # a merged label applies to each row and column that it covers
                     label = rows[slot.origin_row or 0][slot.origin_col or 0]
-                    rows[-1].append(label if len(label) <= tables.MOST_LABEL else "")
+                    rows[-1].append(label if len(label) <= tables.MAX_LABEL else "")
         if table.kind == "layout" or all(len(row) < 2 for row in rows):
             return "\n\n".join(cell for row in rows for cell in row if cell)
         spans = (slot.cell.row_span for slot in grid[0] if slot.cell)
@@ -210,3 +218,82 @@ def _marker(kind: str, number: int) -> str:
             count, number = divmod(number, value)
             label += numeral * count
     return f"{label.upper() if kind.startswith('upper') else label}."
+
+
+# Office 97 and RTF files: detects or recovers the content that their converters omit.
+
+OLE_SIGNATURE = b"\xd0\xcf\x11\xe0"
+
+_WORD_STORIES = {"headers and footers": (0x54, 16), "comments": (0x5C, 0), "text boxes": (0x64, 0)}
+"""Where a file records the length of each ([MS-DOC] FibRgLw97), and the length of an empty one."""
+
+_WORD_SUPERSCRIPT = b"\x48\x2a\x01"  # sprmCIss
+_EXCEL_RECORDS = {
+    0x14: "headers", 0x15: "footers", 0x5D: "comments, text boxes or pictures", 0x1002: "charts",
+}  # fmt: skip
+_RTF_SCRIPT = re.compile(
+    rb"(?<!\\)(\\(super|sub)(?![a-z]) ?"
+    rb"(?:\\(?!u-?\d|nosupersub|plain|chftn)[a-z]++-?\d*+ ?|[\r\n])*+)"
+    rb"((?:[^\\{}]|\\'\w\w|\\u-?\d+)*)"
+)
+_RTF_ASIDE = re.compile(rb"(?<!\\)\{(?:\\\*)?\\(?:(header|footer)[lrf]?|annotation)(?![a-z]) ?")
+
+
+def gaps(data: bytes) -> list[str]:
+    """Return what an Office 97 file has that is not read.
+
+    Raises:
+        ValueError: It is encrypted or damaged.
+    """
+    try:
+        file = olefile.OleFileIO(io.BytesIO(data))
+    except (OSError, ValueError):
+        raise ValueError("it is password-protected or in Office 97 format and damaged") from None
+    with file:
+        if file.exists("EncryptedPackage"):
+            raise ValueError(PROTECTED)
+        if file.exists("WordDocument"):
+            parts, suffix = list(_word(file.openstream("WordDocument").read())), ".docx"
+            if any(path[0] == "ObjectPool" for path in file.listdir()):
+                parts.append("equations or embedded files")
+        elif file.exists("Workbook"):
+            parts, suffix = sorted(set(_excel(file.openstream("Workbook").read()))), ".xlsx"
+        elif file.exists("PowerPoint Document"):
+            parts = [
+                "slide numbers and any charts, comments, master text or superscript formatting"
+            ]
+            suffix = ".pptx"
+        else:
+            return []
+    return [f"these parts were not read: {', '.join(parts)}. Save it as {suffix}"] if parts else []
+
+
+def _word(stream: bytes) -> Iterator[str]:
+    for name, (offset, empty) in _WORD_STORIES.items():
+        if struct.unpack_from("<i", stream, offset)[0] > empty:
+            yield name
+    if _WORD_SUPERSCRIPT in stream:
+        yield "superscript formatting (10^6 reads as 106)"
+
+
+def _excel(stream: bytes) -> Iterator[str]:
+    at = 0
+    while at + 4 <= len(stream):
+        kind, size = struct.unpack_from("<HH", stream, at)
+        if kind in _EXCEL_RECORDS and size > 5:
+            yield _EXCEL_RECORDS[kind]
+        at += 4 + size
+
+
+def marked_rtf(data: bytes) -> bytes:
+    """Mark superscripts, and turn headers, footers and comments into text that is converted."""
+
+    def script(match: re.Match[bytes]) -> bytes:
+        marks = SUPERSCRIPT if match[2] == b"super" else SUBSCRIPT
+        start, end = (rb"{\uc1\u%d?}" % (ord(mark) - 2**16) for mark in marks)
+        return match[1] + start + match[3] + end if match[3] else match[0]
+
+    data = _RTF_ASIDE.sub(
+        lambda match: rb"{\footnote " + (match[1] or b"comment").title() + b": ", data
+    )
+    return _RTF_SCRIPT.sub(script, data)

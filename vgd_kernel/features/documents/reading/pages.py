@@ -17,7 +17,7 @@ from vgd_kernel.features.documents.reading.notation import (
     write_table,
 )
 from vgd_kernel.features.documents.reading.sections import Sections
-from vgd_kernel.features.documents.reading.tables import MOST_LABEL
+from vgd_kernel.features.documents.reading.tables import MAX_LABEL
 
 _UNSEEN = (
     "script, style, template, noscript, nav, [role=navigation], [hidden], a.headerlink, datalist, "
@@ -49,7 +49,7 @@ _FORMULAS = {
 """The text before, between and after the operands of each MathML element."""
 
 _SELF_CLOSED = re.compile(r"<(title|script|style|textarea|iframe|sup|sub|a)(\s[^<>]*)?/>")
-_MOST_COLUMNS = 200
+_MAX_COLUMNS = 200
 _BLOCKS = frozenset({
     "address", "article", "aside", "blockquote", "caption", "dd", "details", "div", "dl", "dt",
     "figcaption", "figure", "footer", "form", "header", "hr", "li", "ol", "p", "section", "summary",
@@ -228,9 +228,9 @@ def _table(table: Any, reading: Reading) -> str:
             while at in rows[number]:
                 at += 1
             text = _line(cell, reading)
-            covered = range(at, min(at + _span(cell, "colspan"), _MOST_COLUMNS))
+            covered = range(at, min(at + _span(cell, "colspan"), _MAX_COLUMNS))
             for row in rows[number : number + _span(cell, "rowspan")]:
-                row.update(dict.fromkeys(covered, text if len(text) <= MOST_LABEL else ""))
+                row.update(dict.fromkeys(covered, text if len(text) <= MAX_LABEL else ""))
             rows[number][at] = text
     grid = [[row.get(at, "") for at in range(max(row) + 1)] for row in rows if row]
     return write_table(grid, header_rows)

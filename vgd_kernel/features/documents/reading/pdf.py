@@ -25,7 +25,7 @@ from vgd_kernel.features.documents.reading.notation import (
     write_checkbox,
 )
 
-LEAST_PICTURE_SHARE = 0.05
+MIN_PICTURE_SHARE = 0.05
 """Pictures that cover less of a page are taken for logos."""
 
 _TEXT_LAYER = 300
@@ -158,7 +158,7 @@ def _unread(page: Any, text: Any, objects: list[Any], has_text: bool) -> str:
             box, form = form.get_matrix().on_rect(*box), form.container
         if len(text.get_text_bounded(*box)) < _TEXT_LAYER:
             area += (box[2] - box[0]) * (box[3] - box[1])
-    return _PICTURES if area >= LEAST_PICTURE_SHARE * math.prod(page.get_size()) else ""
+    return _PICTURES if area >= MIN_PICTURE_SHARE * math.prod(page.get_size()) else ""
 
 
 class Glyph(NamedTuple):

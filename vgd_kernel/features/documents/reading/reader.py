@@ -12,7 +12,7 @@ from pkgutil import resolve_name
 from typing import NamedTuple
 
 from vgd_kernel.features.documents.model import Document, Listing
-from vgd_kernel.features.documents.reading import markup, pages, records, tables
+from vgd_kernel.features.documents.reading import markup, pages, tables
 from vgd_kernel.features.documents.reading.context import Reading
 from vgd_kernel.features.documents.reading.notation import write_scripts
 from vgd_kernel.model.confinement import SandboxError
@@ -22,8 +22,8 @@ from vgd_kernel.model.libraries import install_command
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.system.encodings import detect_encoding, marked_encoding
 
-MOST_BYTES = 100 * 2**20
-MOST_FILES = 100_000
+MAX_BYTES = 100 * 2**20
+MAX_FILES = 100_000
 
 _SUFFIXES = {
     "text": "txt text",
@@ -81,7 +81,7 @@ _TEXT_READERS = {
 }
 
 
-_COLOURS = re.compile(r"\x1b\[[\d;]*m")
+_ANSI_COLORS = re.compile(r"\x1b\[[\d;]*m")
 _CONTROLS = re.compile(r"[\0-\x08\x0e-\x1f]")
 
 
@@ -104,9 +104,9 @@ class Reader:
             if not is_folder:
                 if entry == root or self.includes(relative, patterns):
                     listing.files.append(entry)
-                    if len(listing.files) > MOST_FILES:
+                    if len(listing.files) > MAX_FILES:
                         raise FlowError(
-                            f"{path} has more than {MOST_FILES:,} documents. Load it in smaller "
+                            f"{path} has more than {MAX_FILES:,} documents. Load it in smaller "
                             "batches."
                         )
                     continue
@@ -165,7 +165,7 @@ class Reader:
             if isinstance(source, str):
                 from vgd_kernel.features.documents.reading.download import download
 
-                data, media_type, named = download(source, MOST_BYTES, guard)
+                data, media_type, named = download(source, MAX_BYTES, guard)
                 reading.encoding = encoding or named
                 documents = _convert(name.partition("?")[0], data, reading, media_type)
             else:
@@ -249,7 +249,7 @@ def _is_mount(path: Path) -> bool:
 def _tidy(text: str) -> str:
     """Normalize invisible differences, which would change the text's hash."""
     text = unicodedata.normalize("NFC", well_formed(text)).replace("\xa0", " ")
-    text = re.sub("\xad\n?|\0", "", write_scripts(_COLOURS.sub("", text)))
+    text = re.sub("\xad\n?|\0", "", write_scripts(_ANSI_COLORS.sub("", text)))
     return "\n".join(line.rstrip() for line in text.split("\n"))
 
 
@@ -259,8 +259,8 @@ def _is_hidden(name: str) -> bool:
 
 def _bytes_of(source: Path | bytes) -> bytes:
     size = len(source) if isinstance(source, bytes) else source.stat().st_size
-    if size > MOST_BYTES:
-        raise ValueError(f"it is {size >> 20} MB; the limit is {MOST_BYTES >> 20} MB. Split it")
+    if size > MAX_BYTES:
+        raise ValueError(f"it is {size >> 20} MB; the limit is {MAX_BYTES >> 20} MB. Split it")
     if isinstance(source, bytes):
         return source
     if not source.is_file():
@@ -279,7 +279,7 @@ def _documents(data: bytes, format: str, reading: Reading) -> list[Document]:
     elif format == "csv":
         documents = tables.read_separated(text, reading.columns)
     elif format == "json":
-        documents = records.read_json(text, reading.columns, reading.gaps)
+        documents = markup.read_json(text, reading.columns, reading.gaps)
     else:
         documents = _TEXT_READERS[format](text)
     if guess:
@@ -310,7 +310,7 @@ def decode(data: bytes, encoding: str = "") -> Decoded:
         raise ValueError(
             f"byte {error.start} is not valid {error.encoding}. Set the encoding"
         ) from None
-    text = _COLOURS.sub("", text.rstrip("\0\x1a").lstrip("\ufeff"))
+    text = _ANSI_COLORS.sub("", text.rstrip("\0\x1a").lstrip("\ufeff"))
     if "\0" in text:
         if len(_CONTROLS.findall(text, 0, 8192)) > 2:
             raise ValueError("it contains binary data instead of text")

@@ -6,7 +6,7 @@ from typing import Any
 
 from vgd_kernel.features.documents.model import Document
 
-MOST_HEADING = 200
+MAX_HEADING = 200
 """In characters; a paragraph that is formatted as a heading would fill every citation."""
 
 
@@ -27,9 +27,9 @@ class Sections:
         is_leaf = max(self._headings, default=0) >= level
         self._cut(keeps_heading=is_leaf)
         above = {depth: text for depth, text in self._headings.items() if depth < level}
-        self._headings = above | {level: title[:MOST_HEADING]}
+        self._headings = above | {level: title[:MAX_HEADING]}
         self._place = {**self._place, **place}
-        if len(title) > MOST_HEADING:
+        if len(title) > MAX_HEADING:
             self.text(title)
 
     def move(self, **place: Any) -> None:

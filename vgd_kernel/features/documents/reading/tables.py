@@ -8,16 +8,15 @@ import io
 import math
 import re
 import unicodedata
-from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
-from typing import Any
+from typing import Any, NamedTuple
 
 from vgd_kernel.features.documents.model import Document
-from vgd_kernel.features.documents.reading.cells import Formatted, shown_rows
 
-MOST_ROWS = 1_000_000
-MOST_LABEL = 100
+MAX_ROWS = 1_000_000
+MAX_LABEL = 100
 """Characters of a merged cell that is repeated in each row and column that it covers."""
 
 SEPARATORS = "\t;,|"
@@ -80,7 +79,7 @@ def read_workbook(data: bytes, columns: Sequence[str]) -> list[Document]:
         for sheet in book.worksheets:
             if sheet.sheet_state == "visible":
                 sheet.reset_dimensions()  # many programs write wrong ones
-                rows = shown_rows(sheet, MOST_LABEL)
+                rows = shown_rows(sheet, MAX_LABEL)
                 documents += _documents(rows, columns, {"sheet": sheet.title}, is_separated=False)
     finally:
         book.close()
@@ -109,16 +108,18 @@ def _documents(
 ) -> list[Document]:
     rows: list[tuple[int, dict[int, Any]]] = []
     for number, row in enumerate(table, 1):
-        if number > MOST_ROWS:
-            raise ValueError(f"it has more than {MOST_ROWS:,} rows. Split it")
+        if number > MAX_ROWS:
+            raise ValueError(f"it has more than {MAX_ROWS:,} rows. Split it")
         if values := {at: value for at, cell in enumerate(row) if (value := _value(cell)) != ""}:
             rows.append((number, values))
     if not rows:
         return []
     start = _header_row([len(values) for _, values in rows[:_SAMPLE_ROWS]])
     names = {at: " ".join(str(value).split()) for at, value in rows[start][1].items()}
-    asked = {column.casefold(): column for column in columns}
-    keys = {at: asked[name.casefold()] for at, name in names.items() if name.casefold() in asked}
+    requested = {column.casefold(): column for column in columns}
+    keys = {
+        at: requested[name.casefold()] for at, name in names.items() if name.casefold() in requested
+    }
     chosen = {
         key: {number: _stored(values[at]) for number, values in rows[start + 1 :] if at in values}
         for at, key in keys.items()
@@ -198,3 +199,78 @@ def _read(text: str, style: re.Pattern[str]) -> str | int | float:
         return text
     whole = re.sub(r"[^\d-]", "", match[1])
     return float(f"{whole}.{match[2] or 0}{match[3] or ''}") if match[2] or match[3] else int(whole)
+
+
+# Excel's number formats and merged cells, which change what a sheet displays.
+
+_MERGED = re.compile(rb"""mergeCell\s+ref=["']([A-Z]{1,3})(\d+):[A-Z]+(\d+)""")
+_TOKEN = re.compile(r'"([^"]*)"|\\(.)|\[\$([^\]-]*)[^\]]*\]|\[[^\]]*\]|[_*].|(General|.)')
+
+
+class Formatted(NamedTuple):
+    """A stored number and its displayed text."""
+
+    value: Any
+    shown: str
+
+    def __str__(self) -> str:
+        """Return both, so that a search finds either."""
+        return f"{self.value} ({self.shown})"
+
+
+def shown_rows(sheet: Any, longest_label: int) -> Iterator[list[Any]]:
+    """Yield the rows of a read-only sheet; a label that is merged downward is in each of them."""
+    from openpyxl.utils import column_index_from_string
+
+    merged: dict[int, dict[int, int]] = defaultdict(dict)
+    with sheet._get_source() as source:  # a read-only sheet does not list its merged cells
+        for column, first, last in _MERGED.findall(source.read()):
+            merged[int(first)][column_index_from_string(column.decode()) - 1] = int(last)
+    labels: list[tuple[int, int, Any]] = []
+    for number, cells in enumerate(sheet.iter_rows(), 1):
+        row = list(map(_shown, cells))
+        labels = [each for each in labels if each[1] >= number]
+        for at, _, label in labels if any(each is not None for each in row) else ():
+            row += [None] * (at + 1 - len(row))
+            row[at] = label
+        for at, last in merged.get(number, {}).items():
+            # a repeated amount would be counted twice
+            is_label = at < len(cells) and cells[at].data_type != "n"
+            if is_label and len(str(row[at])) <= longest_label:
+                labels.append((at, last, row[at]))
+        yield row
+
+
+def _shown(cell: Any) -> Any:
+    try:
+        text = type(cell.value) in (int, float) and formatted(cell.value, cell.number_format)
+    except IndexError:  # the file lacks the cell's style
+        text = ""
+    return Formatted(cell.value, text) if text and text != str(cell.value) else cell.value
+
+
+def formatted(number: float, format: str) -> str:
+    """Return a number, unrounded, with its format's percent sign, unit or leading zeros, if any.
+
+    >>> formatted(0.15, "0%"), formatted(1067, "00000"), formatted(4.5, "#,##0.00 [$€-407]")
+    ('15%', '01067', '4.5 €')
+    """
+    if format == "General" or re.search(r"\[[<>=]", format):
+        return ""
+    digits, text = "", ""
+    for *literals, code in _TOKEN.findall(format):
+        if code == ";":
+            break
+        if code in ("General", *"0#?.,"):
+            digits, text = digits + code, text + "\0"
+        else:
+            text += "".join(literals) + code
+            number *= 100 if code == "%" else 1
+    if set(digits) == {"0"} and str(number).isdigit() and len(str(number)) <= len(digits):
+        padded = iter(str(number).zfill(len(digits)))
+        return re.sub("\0", lambda _: next(padded), text).strip()
+    around = re.split("\0+", text.strip())
+    if len(around) != 2 or not any(around):  # also fractions and exponents
+        return ""
+    thousands = len(digits) - len(digits.rstrip(","))
+    return f"{around[0]}{number / 1000**thousands:.15g}{around[1]}"

@@ -13,7 +13,7 @@ from vgd_kernel.features.documents.model import Document, searchable
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.well_formed import well_formed
 
-MOST_DIMENSIONS = 8192
+MAX_DIMENSIONS = 8192
 """The limit of ``vec0``."""
 
 
@@ -66,12 +66,12 @@ def vector_of(value: Any) -> NDArray[np.float32]:
         is_packed = isinstance(value, (bytes, bytearray))
         with np.errstate(over="ignore", invalid="ignore"):
             vector = np.frombuffer(value, "f4") if is_packed else np.asarray(value, "f4")
-            is_vector = vector.ndim == 1 and 0 < len(vector) <= MOST_DIMENSIONS
+            is_vector = vector.ndim == 1 and 0 < len(vector) <= MAX_DIMENSIONS
             if is_vector and 0 < vector @ vector < np.inf:
                 return vector
     except (TypeError, ValueError, OverflowError):
         pass
     raise FlowError(
-        f"Invalid vector {str(value)[:60]!r}; expected a list of 1 to {MOST_DIMENSIONS:,} finite "
+        f"Invalid vector {str(value)[:60]!r}; expected a list of 1 to {MAX_DIMENSIONS:,} finite "
         "numbers that are not all zero."
     )

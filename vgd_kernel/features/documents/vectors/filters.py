@@ -18,9 +18,9 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 
-MOST_DEPTH = 8
-MOST_CONDITIONS = 100
-MOST_VALUES = 10_000
+MAX_DEPTH = 8
+MAX_CONDITIONS = 100
+MAX_VALUES = 10_000
 
 _COMPARISONS = {"$gt": ">", "$gte": ">=", "$lt": "<", "$lte": "<="}
 _OPERATORS = ("$eq", "$ne", "$in", "$nin", *_COMPARISONS, "$glob")
@@ -49,8 +49,8 @@ class Filter:
     def _all_of(self, where: Any, depth: int) -> str:
         if not isinstance(where, Mapping):
             raise _refused(where, 'an object such as {"year": {"$gte": 2020}}')
-        if depth > MOST_DEPTH:
-            raise _refused("deep nesting", f"at most {MOST_DEPTH} levels")
+        if depth > MAX_DEPTH:
+            raise _refused("deep nesting", f"at most {MAX_DEPTH} levels")
         parts = [self._entry(str(key), value, depth) for key, value in where.items()]
         return self._joined("INTERSECT", parts or [_ALL])
 
@@ -100,8 +100,8 @@ class Filter:
         if not isinstance(value, (str, int, float)):
             raise _refused(value, "a string, a number, true or false")
         self._values += 1
-        if self._values > MOST_VALUES:
-            raise _refused("too many values", f"at most {MOST_VALUES:,}")
+        if self._values > MAX_VALUES:
+            raise _refused("too many values", f"at most {MAX_VALUES:,}")
         return str(value) if isinstance(value, int) and abs(value) >= 2**63 else value
 
     def _bind(self, value: str | float) -> str:
@@ -110,8 +110,8 @@ class Filter:
 
     def _joined(self, operator: str, parts: Sequence[str]) -> str:
         self._conditions += len(parts) - 1
-        if self._conditions >= MOST_CONDITIONS:
-            raise _refused("too many conditions", f"at most {MOST_CONDITIONS}")
+        if self._conditions >= MAX_CONDITIONS:
+            raise _refused("too many conditions", f"at most {MAX_CONDITIONS}")
         if len(parts) == 1:
             return parts[0]
         return f" {operator} ".join(f"SELECT * FROM ({part})" for part in parts)  # noqa: S608 - own SQL

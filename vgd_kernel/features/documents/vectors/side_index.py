@@ -36,7 +36,7 @@ TRIAL_RECALL = 0.995
 MARGIN = 1.5
 """Real questions are farther from the passages than the trial queries, which are passages."""
 
-LEAST_PROBES = 8
+MIN_PROBES = 8
 
 
 class SideIndex:
@@ -154,4 +154,4 @@ def _probes_needed(
         homes = index.quantizer.search(read(neighbours)[1], 1)[1][:, 0]
         depths += (np.argsort(lists)[homes] + 1).tolist()
     needed = math.ceil(np.quantile(depths, TRIAL_RECALL) * MARGIN)
-    return int(min(index.nlist, max(LEAST_PROBES, needed)))
+    return int(min(index.nlist, max(MIN_PROBES, needed)))

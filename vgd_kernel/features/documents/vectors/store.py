@@ -27,7 +27,7 @@ from vgd_kernel.features.documents.model import (
     model_parts,
     searchable,
 )
-from vgd_kernel.features.documents.vectors import word_index, words
+from vgd_kernel.features.documents.vectors import database, words
 from vgd_kernel.features.documents.vectors.chunks import Chunk, chunk_of, text_hash, vector_of
 from vgd_kernel.features.documents.vectors.database import Transaction, connect, explain, prepare
 from vgd_kernel.features.documents.vectors.filters import Filter
@@ -42,8 +42,8 @@ from vgd_kernel.model.errors import FlowError
 if TYPE_CHECKING:
     from vgd_kernel.features.documents.vectors.side_index import Ids
 
-MOST_RESULTS = 1000
-MOST_RUNS = 50
+MAX_RESULTS = 1000
+MAX_RUNS = 50
 """The limit of runs in an evaluation's report; the table keeps all."""
 
 _INSERT = """INSERT INTO vgd_chunks (collection, embedding, hash, source, metadata, heading, text)
@@ -71,7 +71,7 @@ class SqliteStore:
             ) from None
         try:
             with self.using() as connection:
-                prepare(connection, word_index.catch_up)
+                prepare(connection, database.catch_up)
         except FlowError:
             self.close()
             raise
@@ -174,7 +174,7 @@ class SqliteStore:
             statement = _INSERT.format(rows=", ".join(["(?, ?, ?, ?, ?, ?)"] * len(batch)))
             values = [value for chunk in batch for value in chunk]
             self._connection.execute(statement, (collection, *values))
-        word_index.catch_up(self._connection)
+        database.catch_up(self._connection)
 
     def outdated(self, collection: str, model: str) -> list[str]:
         """Return the texts of a collection that this model embedded with other settings."""
@@ -329,8 +329,8 @@ class SqliteStore:
             mode: By what to search; ``hybrid`` takes what it gets of `text` and `vector`.
             also: Another wording of the question, such as with the topic of its conversation.
         """
-        if not isinstance(count, int) or not 1 <= count <= MOST_RESULTS:
-            raise FlowError(f"Invalid number of results {count!r}; expected 1 to {MOST_RESULTS}.")
+        if not isinstance(count, int) or not 1 <= count <= MAX_RESULTS:
+            raise FlowError(f"Invalid number of results {count!r}; expected 1 to {MAX_RESULTS}.")
         if mode not in get_args(SearchMode):
             raise FlowError(f"Invalid mode {mode!r}; expected hybrid, vectors or words.")
         with self.using():
@@ -356,9 +356,9 @@ class SqliteStore:
             while True:  # search deeper only if duplicates have displaced results
                 scores, distances = self._rank(target, queries, depth, among)
                 passages = self._passages(scores, distances, count)
-                if len(passages) == count or len(scores) < depth or depth >= MOST_RESULTS:
+                if len(passages) == count or len(scores) < depth or depth >= MAX_RESULTS:
                     return passages
-                depth = min(MOST_RESULTS, depth * 4)
+                depth = min(MAX_RESULTS, depth * 4)
 
     def _rank(
         self, collection: Collection, queries: Sequence[Query], depth: int, among: Ids | None
@@ -371,7 +371,7 @@ class SqliteStore:
             return {id: 1 - distance for id, distance in distances.items()}, distances
         connection, depth = self._connection, max(depth, CANDIDATES)
         allowed = None if among is None else among.tolist()
-        word_index.catch_up(connection)
+        database.catch_up(connection)
         candidates: set[int] = set()
         for text, vector, _ in queries:
             candidates.update(words.best(connection, collection.id, text, depth, allowed))
@@ -382,12 +382,12 @@ class SqliteStore:
         for text, vector, weight in reversed(queries):  # ends with the distances of the first
             distances = {} if vector is None else dict(index.rank(vector, ids))
             with connection:  # the statistics of all terms come from one snapshot
-                found = words.matches(connection, text, ids)
-            for id, score in words.scores(text, found, distances, collection.model).items():
+                matches = words.matches(connection, text, ids)
+            for id, score in words.scores(text, matches, distances, collection.model).items():
                 scores[id] += weight * score
         ids.sort(key=lambda id: -scores[id])
         if text:
-            reported = words.reported_scores(found, distances, depth)
+            reported = words.reported_scores(matches, distances, depth)
         else:
             reported = sorted((1 - distances.get(id, 1) for id in ids), reverse=True)
         return dict(zip(ids, reported, strict=True)), distances
@@ -432,7 +432,7 @@ class SqliteStore:
             rows: list[Any] = connection.execute(
                 "SELECT row_number() OVER (ORDER BY id), scores FROM vgd_evaluations "
                 "WHERE name = ? ORDER BY id DESC LIMIT ?",
-                (name, MOST_RUNS),
+                (name, MAX_RUNS),
             ).fetchall()
         return [{"run": number, **json.loads(text)} for number, text in reversed(rows)]
 

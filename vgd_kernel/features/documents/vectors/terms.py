@@ -11,8 +11,8 @@ import re
 import unicodedata
 from itertools import pairwise
 
-MOST_TERMS = 128
-SHORTEST_STEM, LONGEST_ENDING = 5, 3
+MAX_TERMS = 128
+MIN_STEM, MAX_SUFFIX = 5, 3
 
 _STOP_WORDS = """a about am an and any are as at be been but by can could did do does for from get
 had has have how i if in into is it its me my of on or our should so than that the their them then
@@ -73,17 +73,17 @@ def terms_of(question: str) -> list[str]:
     ['"err-17"', '"mean"', '"heat"', '"pump"']
     """
     words: list[str] = []
-    for piece in re.split(r'[\s"\0，、。；：？！]', segmented(question).lower()):
-        parts = _JOINERS.split(re.sub(r"['’]s\b", "", piece))
-        is_code = any(map(str.isdigit, piece))
+    for token in re.split(r'[\s"\0，、。；：？！]', segmented(question).lower()):
+        parts = _JOINERS.split(re.sub(r"['’]s\b", "", token))
+        is_code = any(map(str.isdigit, token))
         words += (part.strip("?!.,;:()'`") for part in (["-".join(parts)] if is_code else parts))
     words = [word for word in words if any(map(str.isalnum, word))]
-    telling = [word for word in words if word not in STOP_WORDS] or words
-    terms = [f'"{word}"' for word in telling]
+    keywords = [word for word in words if word not in STOP_WORDS] or words
+    terms = [f'"{word}"' for word in keywords]
     if not is_english(question) and (len(words) > 3 or not question.isascii()):
-        long = (word for word in telling if len(word) >= SHORTEST_STEM and word.isalpha())
-        terms += (f'"{word[: max(SHORTEST_STEM, len(word) - LONGEST_ENDING)]}"*' for word in long)
-    return list(dict.fromkeys(terms))[:MOST_TERMS]
+        long = (word for word in keywords if len(word) >= MIN_STEM and word.isalpha())
+        terms += (f'"{word[: max(MIN_STEM, len(word) - MAX_SUFFIX)]}"*' for word in long)
+    return list(dict.fromkeys(terms))[:MAX_TERMS]
 
 
 def is_english(question: str) -> bool:

@@ -26,10 +26,10 @@ from vgd_kernel.features.documents.vectors.terms import (
 VECTOR_WEIGHT = 1.0
 """The weight of the cosine similarity, where all words of a question weigh 1."""
 
-MOST_VECTOR_IDF = 20
+MAX_VECTOR_IDF = 20
 """Its limit in BM25's units: many rare words outweigh a model that may not know their language."""
 
-LEAST_LEAD, LEAD_RANK, NARROWEST_SPREAD = 0.1, 40, 0.08
+MIN_LEAD, LEAD_RANK, MIN_SPREAD = 0.1, 40, 0.08
 """The nearest vector's lead over the 40th is scaled up for models whose distances are all alike."""
 
 UNKNOWN_LANGUAGE_WEIGHT = 0.6
@@ -84,31 +84,31 @@ class Matches(NamedTuple):
     coverage: dict[int, float]
 
 
-def reported_scores(found: Matches, distances: Mapping[int, float], depth: int) -> list[float]:
+def reported_scores(hits: Matches, distances: Mapping[int, float], depth: int) -> list[float]:
     """Return the ``score`` of the first result, of the second, and so on.
 
     Flows compare it with fixed numbers, so its scale does not depend on how `scores` ranks: it is
     FTS5's BM25, or with distances the reciprocal rank fusion of the best ``depth`` of each search.
     """
     if not distances:
-        return sorted(found.fts5.values(), reverse=True)
-    votes = dict.fromkeys(found.fts5, 0.0)
+        return sorted(hits.fts5.values(), reverse=True)
+    votes = dict.fromkeys(hits.fts5, 0.0)
     for rank, id in enumerate(sorted(distances, key=lambda id: distances[id])[:depth], 1):
         votes[id] += 1 / (RANK_OFFSET + rank)
-    for rank, id in enumerate(sorted(votes, key=lambda id: -found.fts5[id])[:depth], 1):
-        votes[id] += WORDS_VOTE * found.coverage[id] ** 2 / (RANK_OFFSET + rank)
+    for rank, id in enumerate(sorted(votes, key=lambda id: -hits.fts5[id])[:depth], 1):
+        votes[id] += WORDS_VOTE * hits.coverage[id] ** 2 / (RANK_OFFSET + rank)
     return sorted(votes.values(), reverse=True)
 
 
 def scores(
-    question: str, found: Matches, distances: Mapping[int, float], model: str
+    question: str, hits: Matches, distances: Mapping[int, float], model: str
 ) -> dict[int, float]:
     """Return the scores of chunks by their words, and by their distances from a model, if any."""
-    sums, whole = found.sums, found.whole
-    weight = min(VECTOR_WEIGHT, MOST_VECTOR_IDF / whole)
+    sums, whole = hits.sums, hits.whole
+    weight = min(VECTOR_WEIGHT, MAX_VECTOR_IDF / whole)
     if len(ordered := sorted(distances.values())) >= LEAD_RANK:
-        spread = max(NARROWEST_SPREAD, ordered[LEAD_RANK - 1] - ordered[0])
-        weight = max(weight, LEAST_LEAD / spread)
+        spread = max(MIN_SPREAD, ordered[LEAD_RANK - 1] - ordered[0])
+        weight = max(weight, MIN_LEAD / spread)
     trust = 1.0
     if not _ENGLISH_MODEL.search(model.rpartition("/")[2]) or is_english(question):
         if distances:  # where no passage has most of the words, the meaning decides
