@@ -1,7 +1,7 @@
-"""Analyse: turns the readings of each round into symptoms, each with what might help. Pure.
+"""The analyze phase: turns the readings of each round into symptoms with possible remedies. Pure.
 
-A symptom must last, in rounds and in seconds, so a burst is none. What was not measured is neither
-present nor absent: a metric that vanishes opens no incident and ends none.
+A symptom must persist, in rounds and in seconds, so a burst does not count. Anything unmeasured is
+neither present nor absent: a metric that vanishes neither opens nor closes an incident.
 """
 
 from __future__ import annotations
@@ -26,20 +26,20 @@ USUAL_S, KNOWN_S = 86400.0, 600.0
 """Time over which the usual p99 is averaged, and how much of it must have been seen."""
 
 CROWDED, CROWDED_S = 0.9, 60.0
-"""Busy cores of a worker whose copies wait for each other, and for how long."""
+"""Busy cores at which a worker's replicas compete for it, and the minimum duration."""
 
 FAILED_CALLS, PILED_CALLS = 20, 10
-"""Calls in a row without an answer; or a quarter of them while so many more wait."""
+"""Consecutive unanswered calls; a quarter as many suffice while `PILED_CALLS` wait."""
 
 
 @dataclass(slots=True)
 class Findings:
-    """What one round has shown.
+    """The result of analyzing one round.
 
     Attributes:
-        symptoms: What is wrong.
-        unmeasured: Symptoms and whole subjects of which it has shown nothing.
-        flows: The deployments that are to run.
+        symptoms: The detected problems.
+        unmeasured: Symptoms and subjects for which the round has no data.
+        flows: The deployments that should be running.
         traffic: Messages per second in the nodes of each deployment.
         failures: The last one of each node that failed in this round, by deployment and node.
     """
@@ -53,7 +53,7 @@ class Findings:
 
 @dataclass(slots=True)
 class _Memory:
-    """What is remembered of a deployment."""
+    """The state that the analysis tracks for a deployment across rounds."""
 
     revision: int
     errors: ErrorRates = field(default_factory=ErrorRates)
@@ -63,10 +63,9 @@ class _Memory:
 
 
 class Analysis:
-    """Looks at one round after the other."""
+    """Detects symptoms in successive rounds."""
 
     def __init__(self) -> None:
-        """Know nothing yet."""
         self._memories: dict[str, _Memory] = {}
         self._lasted: dict[Key, tuple[int, float]] = {}
         self._lasting: dict[Key, tuple[int, float]] = {}
@@ -74,7 +73,7 @@ class Analysis:
         self._findings = Findings()
 
     def look(self, seen: Observation, elapsed_s: float) -> Findings:
-        """Return the findings of a round that came so long after the one before."""
+        """Analyze a round that came ``elapsed_s`` after the previous one."""
         self._findings = findings = Findings(flows=frozenset(seen.flows))
         self._lasted, self._lasting, self._elapsed_s = self._lasting, {}, elapsed_s
         self._memories = {n: m for n, m in self._memories.items() if n in seen.flows}
@@ -88,7 +87,7 @@ class Analysis:
         return findings
 
     def _lasts(self, key: Key, seconds: float) -> bool:
-        """Note that something is so in this round; tell whether it has been for long enough."""
+        """Record a condition in this round; return whether it has lasted long enough."""
         rounds, lasted_s = self._lasted.get(key, (0, -self._elapsed_s))
         rounds, lasted_s = self._lasting[key] = rounds + 1, lasted_s + self._elapsed_s
         lasts = rounds >= ROUNDS and lasted_s >= seconds
@@ -197,7 +196,7 @@ class Analysis:
         is_known = memory.timed_s >= KNOWN_S
         is_slow = is_known and p99_s > max(SLOW_S, SLOW_FACTOR * memory.usual_p99_s)
         memory.timed_s = min(USUAL_S, memory.timed_s + self._elapsed_s)
-        # what stays slow for days becomes the usual
+        # latency that stays high for days becomes the baseline
         weight = self._elapsed_s / max(memory.timed_s, 1e-9) / (10 if is_slow else 1)
         usual_s = memory.usual_p99_s
         memory.usual_p99_s += (p99_s - usual_s) * min(1.0, weight)
@@ -227,7 +226,7 @@ class Analysis:
 
 
 def _growth(worker: str, seen: Observation) -> tuple[Step, ...]:
-    """Return a proposal for another worker; where the cluster may grow, its scaler sees to it."""
+    """Propose another worker, unless the cluster's autoscaler may add one."""
     step = None if seen.may_grow else steps.add_worker(seen.workers[worker], seen)
     return steps.those_that_apply(step)
 
@@ -243,7 +242,7 @@ def _is_idle(copy: CopyReading, node: str) -> bool:
 
 
 def _failed(flow: FlowReading, copy: CopyReading) -> Symptom:
-    # another start would end further workers, with all else that runs there
+    # another start would crash more workers, with everything else that runs there
     what = "kept crashing its workers" if flow.ends_workers else "failed to start"
     if copy.device:
         others = {each.device for each in flow.copies if each.has_failed} - {"", copy.device}

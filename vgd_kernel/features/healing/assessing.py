@@ -1,4 +1,4 @@
-"""Gathers the facts that tell what a step would destroy; only when there is a step to judge."""
+"""Gathers the facts that determine what data a step would destroy, only when they are needed."""
 
 from __future__ import annotations
 
@@ -23,10 +23,9 @@ if TYPE_CHECKING:
 
 
 class Assessment:
-    """One look at the data of the replicas; each is asked at most once."""
+    """Collects the data inventories of replicas, querying each at most once."""
 
     def __init__(self, deployments: Deployments, states: StateTable, seen: Observation) -> None:
-        """Take the deployments, their saved states and the readings of the round."""
         self._deployments = deployments
         self._states = states
         self._seen = seen

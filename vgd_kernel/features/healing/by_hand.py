@@ -24,7 +24,7 @@ _NEEDS = {
 
 
 def choose(seen: Observation, flow: FlowReading, remedy: Remedy, target: str) -> Step:
-    """Return the step for a target, given by id or name; it may be empty where there is only one.
+    """Return the step that a user requests; the target's id or name is optional if there is one.
 
     Raises:
         FlowError: The remedy does not apply, or the target is missing or unknown.
@@ -55,7 +55,7 @@ def choose(seen: Observation, flow: FlowReading, remedy: Remedy, target: str) ->
 def _options(
     seen: Observation, flow: FlowReading, copy: CopyReading, remedy: Remedy
 ) -> Iterator[tuple[Step | None, str]]:
-    """Yield the steps of a remedy in one copy, each with the name of its target."""
+    """Yield the steps of a remedy in one replica, each with the name of its target."""
     worker = seen.workers.get(copy.worker)
     match remedy:
         case "restart_node" | "reset_node":

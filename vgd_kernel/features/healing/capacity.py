@@ -1,7 +1,7 @@
-"""How much more load the cluster carries, what ends first, and when. Pure.
+"""Cluster capacity: how much more load it can handle, which resource runs out first, and when.
 
-It takes the use of each resource to grow in proportion to the load, and the load to be spread
-evenly. What idle workers take counts as load, so the factor of a quiet cluster is too low.
+Usage is assumed to grow in proportion to an evenly spread load. The usage of idle workers counts as
+load, so the factor of a quiet cluster is too low.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.model.trends import fit
 
 LEAST_DAYS = 5
-"""Daily peaks that a date is computed from."""
+"""Minimum number of daily peaks for forecasting a date."""
 
 LONGEST_S = 365 * DAY_S
 
@@ -29,12 +29,12 @@ _MONTHS = (
 
 @dataclass(frozen=True, slots=True)
 class Use:
-    """A resource of the whole cluster.
+    """The usage of a resource across the cluster.
 
     Attributes:
-        resource: Which one.
-        levels: What all workers took together, by time, for some weeks.
-        limit: What they may take.
+        resource: The resource.
+        levels: The total usage of all workers by time, over several weeks.
+        limit: The total that is available.
     """
 
     resource: Literal["memory", "cpu"]

@@ -1,4 +1,4 @@
-"""Tells from an error whether the message or the node is at fault. Pure."""
+"""Classifies an error as caused by bad input or by a broken node. Pure."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""The calls of a `Client` about incidents, remedies and failed messages."""
+"""Client methods for incidents, remedies and the dead-letter queue."""
 
 from __future__ import annotations
 
 from vgd_kernel.services.base_client import BaseClient, Json, url_path
 
 REMEDY_S = 60.0
-"""Longest time that a remedy takes: a worker starts, and copies move there."""
+"""Timeout for a remedy, which may start a worker and move replicas there."""
 
 
 class HealingCalls(BaseClient):

@@ -1,8 +1,7 @@
-"""Tells a node that has stopped working from one whose errors are its normal work. Pure.
+"""Distinguishes a node that has stopped working from one for which errors are normal. Pure.
 
-Only errors that no catch node took are counted. A node is suspected only against a record of
-working well: its own, or that of the revision before for a node that is new. Rounds without
-messages are no evidence either way.
+Only uncaught errors count. A node is suspected only against a healthy track record: its own, or
+that of the previous revision for a new node. Rounds without messages are no evidence either way.
 """
 
 from __future__ import annotations
@@ -12,13 +11,13 @@ from dataclasses import dataclass
 from vgd_kernel.features.healing.readings import NodeReading
 
 RECORD_MESSAGES, RECORD_ROUNDS = 30, 6
-"""What a node must have handled before anything is expected of it."""
+"""Minimum messages and rounds for a track record."""
 
 REMEMBERED = 10_000
 """Messages after which the oldest of a record begin to count less."""
 
 WORKS = 0.05
-"""Share of failures up to which a node works; with more they are part of what it does."""
+"""Maximum failure rate of a healthy node; above it, failures count as its normal behavior."""
 
 FAILS = 0.2
 """Share of failures in a round that makes a working node suspect."""
@@ -39,7 +38,7 @@ class Tally:
     rounds: int = 0
 
     def add(self, messages: float, failures: float, rounds: int = 1) -> None:
-        """Count more."""
+        """Add counts, discounting the old ones beyond `REMEMBERED` messages."""
         weight = min(1.0, REMEMBERED / max(self.messages, 1.0))
         self.messages = self.messages * weight + messages
         self.failures = self.failures * weight + failures
@@ -47,12 +46,12 @@ class Tally:
 
     @property
     def share(self) -> float:
-        """Of the messages, those that failed."""
+        """The failure rate."""
         return min(1.0, self.failures / self.messages) if self.messages else 0.0
 
     @property
     def is_record(self) -> bool:
-        """Whether it is long enough to say what is normal."""
+        """Whether it is long enough to serve as a baseline."""
         return self.messages >= RECORD_MESSAGES and self.rounds >= RECORD_ROUNDS
 
 
@@ -77,7 +76,6 @@ class ErrorRates:
     """The records of the nodes of one deployment."""
 
     def __init__(self) -> None:
-        """Know nothing yet."""
         self._records: dict[str, Tally] = {}
         self._earlier: dict[str, Tally] = {}
         self._streaks: dict[tuple[str, str], Tally] = {}
@@ -85,14 +83,14 @@ class ErrorRates:
         self._failing_before: set[str] = set()
 
     def begin_revision(self) -> None:
-        """Judge what follows by what was before."""
+        """Start a new revision, with the current records as its baseline."""
         records = {node: record for node, record in self._records.items() if record.is_record}
         self._earlier = {**self._earlier, **records}
         self._failing_before = {node for _, node in self._streaks}
         self._records, self._streaks, self._total_rounds = {}, {}, {}
 
     def look(self, copy: str, node: str, reading: NodeReading) -> Failing | None:
-        """Take a round in which a node had messages; return what is wrong with it."""
+        """Add a round in which a node had messages; return `Failing` if it has stopped working."""
         record = self._records.setdefault(node, Tally())
         normal = record if record.is_record else self._before(node)
         share, place = reading.failures / reading.messages, (copy, node)

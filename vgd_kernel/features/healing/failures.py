@@ -1,4 +1,4 @@
-"""Counts the errors of a run that nobody catches, and holds their messages as dead letters."""
+"""Counts the uncaught errors of a run, and holds their messages as dead letters."""
 
 from __future__ import annotations
 
@@ -30,16 +30,16 @@ RARE = 0.1
 """A node that fails on a larger share of its messages is at fault itself, or does so on purpose."""
 
 FIRST_FAILURES = 20
-"""So few are rare whatever the share."""
+"""Up to this many failures count as rare, whatever their share."""
 
 
 class Failures:
-    """Those of one run."""
+    """The errors and dead letters of one run."""
 
     def __init__(
         self, letters: deque[Json] | None = None, on_lost: Callable[[], None] = lambda: None
     ) -> None:
-        """Add dead letters to a list; ``on_lost`` hears of each one that does not fit."""
+        """Append dead letters to ``letters``; call ``on_lost`` for each that does not fit."""
         self._letters: deque[Json] = deque() if letters is None else letters
         self._bytes = sum(letter["bytes"] for letter in self._letters)
         self._on_lost = on_lost
@@ -55,7 +55,7 @@ class Failures:
     def hear(
         self, node: str, author: str, error: str | BaseException, msg: Message, is_caught: bool
     ) -> None:
-        """Take an error; see `vgd_kernel.engine.reports.OnError`."""
+        """Record an error; see `vgd_kernel.engine.reports.OnError`."""
         self._all[author] += 1
         if isinstance(error, PoisonError):
             self._poison = [author, _line(redact(error_text(error)))]
@@ -83,7 +83,7 @@ class Failures:
         self._bytes += letter["bytes"]
 
     def report(self, counters: Mapping[str, NodeCounters]) -> Json:
-        """Return the counts since the start, and node and error of a message to set aside."""
+        """Return the total error counts, and the node and error of a new dead letter."""
         failed, self._failed = self._failed, set()
         for node, uncaught in self._uncaught.items():
             received = counters[node].received if node in counters else 0
@@ -103,7 +103,7 @@ class Failures:
         return {"errors": errors, "poison": poison}
 
     def letters(self, stored: Collection[str] = (), most: int = TAKEN_AT_ONCE) -> list[Json]:
-        """Forget the dead letters with the keys ``stored``, and return the next ones."""
+        """Drop the dead letters with the keys ``stored``, and return the next ones."""
         keys = set(stored)
         while self._letters and self._letters[0]["key"] in keys:
             self._bytes -= self._letters.popleft()["bytes"]
@@ -112,7 +112,7 @@ class Failures:
         return oldest[: max(1, sum(size <= TAKEN_BYTES for size in sizes))]
 
     def take(self) -> list[Json]:
-        """Return some dead letters and forget them, for a server that confirms none."""
+        """Remove and return some dead letters, for an old server that does not confirm them."""
         taken = self.letters()
         self.letters([letter["key"] for letter in taken])
         return taken

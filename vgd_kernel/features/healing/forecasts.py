@@ -1,4 +1,4 @@
-"""When a level will reach its limit, with a range. Pure.
+"""Forecasts when a resource will reach its limit, and the capacity of the cluster. Pure.
 
 The slope and its range are those of `vgd_kernel.model.trends`. A forecast is urgent only when even
 the flattest slope of the range reaches the limit soon.
@@ -22,7 +22,7 @@ Resource = Literal["memory", "disk", "cpu"]
 MINUTE_S, HOUR_S, DAY_S = 60.0, 3600.0, 86400.0
 
 POINTS = 36
-"""A window is boiled down to so many medians; two thirds of them must be there."""
+"""A window is reduced to this many medians; two thirds of them must be present."""
 
 _FILLING = (
     (18 * MINUTE_S, 20 * MINUTE_S),
@@ -37,27 +37,23 @@ WINDOWS: Mapping[Resource, Sequence[tuple[float, float]]] = {
     "disk": _FILLING,
     "cpu": ((3 * HOUR_S, HOUR_S), (3 * DAY_S, DAY_S)),
 }
-"""How far to look back, each with how far it then warns ahead. Load rises every morning and falls
-again, so a rise of some hours is believed less than one of memory."""
+"""Pairs of lookback window and warning horizon. Load rises every morning and falls again, so a rise
+over some hours is trusted less for CPU than for memory."""
 
 FRESH_START = 0.75
-"""Memory or disk that falls below this share of what it was was emptied, and starts afresh."""
+"""A drop below this share of the previous level restarts a memory or disk trend."""
 
 SLOT_S = 900.0
-"""A quiet time is one of the quarters of an hour of the day."""
+"""Quiet times are chosen in slots of 15 minutes."""
 
 
 def rising(
     times: Sequence[float], values: Sequence[float], *, now: float, window_s: float, fills: bool
 ) -> Trend | None:
-    """Return the trend of the last window; None when it does not rise or too little is known.
+    """Return the trend of the last window; None if it does not rise or has too few samples.
 
-    Args:
-        times: Of the samples; those after ``now`` are of a clock that was put back, and left out.
-        values: The samples.
-        now: On the same clock.
-        window_s: How far to look back.
-        fills: The level is a filling, which starts afresh when it is emptied.
+    Samples after ``now`` come from a clock that was set back, and are ignored. With ``fills``, the
+    trend restarts when the level drops, as when a disk is emptied.
     """
     step_s = window_s / POINTS
     bins: defaultdict[int, list[float]] = defaultdict(list)
@@ -77,15 +73,15 @@ def rising(
 
 @dataclass(frozen=True, slots=True)
 class Forecast:
-    """A resource of a worker that is rising.
+    """The forecast for a worker's rising resource.
 
     Attributes:
-        resource: Which one.
-        worker: Its name.
-        time: When this was made, in seconds since 1970.
-        trend: How it rises.
-        limit: Where it ends.
-        horizon_s: How far this trend is believed.
+        resource: The resource.
+        worker: The worker's name.
+        time: The time of the forecast, in seconds since 1970.
+        trend: The fitted trend.
+        limit: The resource's limit.
+        horizon_s: How far ahead this trend is trusted.
     """
 
     resource: Resource
@@ -102,7 +98,7 @@ class Forecast:
 
     @property
     def clause(self) -> str:
-        """What is expected, in words."""
+        """The forecast in words."""
         earliest, likeliest, latest = self.trend.left_s(self.limit)
         what = "load" if self.resource == "cpu" else self.resource
         ending = f"{span(latest)} at the latest" if latest < math.inf else "possibly never"
@@ -137,7 +133,7 @@ class Forecast:
 
 
 def most_telling(forecasts: Sequence[Forecast]) -> Forecast | None:
-    """Of the forecasts of one resource return the most urgent, else that of the longest window."""
+    """Return a resource's most urgent forecast, or else that of the longest window."""
     urgent = [forecast for forecast in forecasts if forecast.is_urgent]
     if urgent:
         return min(urgent, key=lambda forecast: forecast.trend.left_s(forecast.limit)[1])
@@ -164,7 +160,7 @@ def until_quiet_s(traffic: Mapping[float, float], *, now: float, within_s: float
 
 
 def span(seconds: float) -> str:
-    """Return a duration as people say it.
+    """Format a duration in minutes, hours or days.
 
     >>> span(100), span(11_000), span(400_000)
     ('2 min', '3 h', '5 days')

@@ -1,4 +1,4 @@
-"""Plan: which remedy comes first, and what the loop may not do by itself. Pure."""
+"""The plan phase's safety limits: orders remedies, and decides which need approval. Pure."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MODES: tuple[Mode, ...] = get_args(Mode)
 ANY = "*"
 
 Rules = Mapping[tuple[str, str], Mode]
-"""Deployment and remedy, either of which may be `ANY`, to what a person has said."""
+"""The modes that users have set, by deployment and remedy; either may be `ANY`."""
 
 History = Sequence[tuple[Incident, Action]]
 """Actions that were carried out, with their incidents."""
@@ -27,11 +27,11 @@ REVERSAL_S = 6 * HOUR_S
 UNDONE_S = 24 * HOUR_S
 
 ALWAYS_TREATED = 3
-"""So many subjects may be treated within `STORM_S` however few there are: two are no storm."""
+"""This many subjects may always be treated within `STORM_S`, even in a small cluster."""
 
 
 def mode_of(rules: Rules, flow: str, step: Step) -> Mode:
-    """Return what may be done with a step; the most specific rule counts."""
+    """Return the mode for a step; the most specific rule applies."""
     for rule in ((flow, step.remedy), (flow, ANY), (ANY, step.remedy), (ANY, ANY)):
         if rule in rules:
             return rules[rule]
@@ -62,15 +62,10 @@ def _chance(outcomes: Sequence[bool]) -> float:
 def objection(
     step: Step, key: Key, history: History, settings: HealingSettings, *, flows: int, now_s: float
 ) -> str:
-    """Return why a person must decide on a step; empty when the loop may take it.
+    """Return why a step needs approval; empty if the loop may apply it automatically.
 
-    Args:
-        step: What the loop would do.
-        key: Of the symptom.
-        history: What was done before.
-        settings: The limits.
-        flows: How many deployments are to run.
-        now_s: On the clock of `Action.steady_s`.
+    ``flows`` is the number of deployments that should be running. ``now_s`` is on the clock of
+    `Action.steady_s`.
     """
     if step.losses is None or step.losses:
         return LOSES_DATA
@@ -100,7 +95,7 @@ def _counts(action: Action, since_s: float) -> bool:
 
 
 def _reverses(step: Step, earlier: Action) -> bool:
-    """Tell whether a step puts back a value that an action has changed."""
+    """Return whether a step restores a value that an earlier action changed."""
     if not step.change or not earlier.step.change or earlier.state != "done":
         return False
     (what, _, after), (what_then, before_then, _) = step.change, earlier.step.change

@@ -1,4 +1,4 @@
-"""The nouns of healing: a symptom is seen, an incident records it, actions treat it."""
+"""The data model of healing: symptoms, the incidents that record them, and actions."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ State = Literal[
 Outcome = Literal["", "helped", "no_help", "unknown"]
 
 LOOP = "healing"
-"""Stands in place of a user's name for what the platform did by itself."""
+"""The user name for actions that the platform took automatically."""
 
 LOSSES_SHOWN = 5
 
@@ -47,14 +47,14 @@ _VERBS: Mapping[Remedy, tuple[str, str]] = {
 
 
 class Subject(NamedTuple):
-    """What is unwell: a deployment or a worker; the other name is empty."""
+    """The affected deployment or worker; the other name is empty."""
 
     flow: str = ""
     worker: str = ""
 
 
 class Key(NamedTuple):
-    """What makes two symptoms the same one."""
+    """The identity of a symptom."""
 
     subject: Subject
     kind: Kind
@@ -63,15 +63,15 @@ class Key(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A remedy, made concrete.
+    """A remedy with its target and arguments.
 
     Attributes:
-        remedy: Which one.
-        target: Id of the node, tab, copy, partition or worker.
+        remedy: The remedy.
+        target: Id of the node, tab, replica, partition or worker.
         phrase: Follows the verb: ``the node "parse"``.
-        args: What carrying it out needs; JSON data.
-        is_safe: It overrides no choice of the flow's author, so by default nobody is asked.
-        change: What it sets, with the values before and after; empty when it sets nothing.
+        args: JSON arguments for applying it.
+        is_safe: It overrides no choice of the flow's author, so by default it needs no approval.
+        change: The setting that it changes, with the old and new values; may be empty.
         delay_s: How long to wait for a quiet time.
         losses: The data that it destroys; None until that is assessed.
     """
@@ -88,13 +88,13 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Symptom:
-    """Something that is wrong now.
+    """A problem that is currently detected.
 
     Attributes:
-        key: Where, and what.
-        clause: What was seen; it fits behind "because".
-        steps: What might help, the mildest first.
-        advice: What a person should do when there are no steps.
+        key: Its subject and kind.
+        clause: A description that can follow "because".
+        steps: Possible remedies, the mildest first.
+        advice: What a user should do when there are no steps.
     """
 
     key: Key
@@ -105,20 +105,20 @@ class Symptom:
 
 @dataclass(slots=True)
 class Action:
-    """A step that was taken, or only considered.
+    """A step that was applied or proposed.
 
     Attributes:
-        id: That of its incident, a dot and a number.
-        step: What to do.
-        reason: Why; it fits behind "because".
-        state: How far it is.
-        time: When it came into that state, in seconds since 1970.
-        by: Who decided.
-        outcome: What came of it; empty until that is known.
-        due: When a planned one is to be carried out.
-        remark: Why it failed or waits for a person, or who undid it.
-        undo: What taking it back needs; JSON data.
-        steady_s: ``time`` on the loop's own clock, which never jumps; not stored.
+        id: Its incident's id, a dot and a number.
+        step: The step.
+        reason: A clause that can follow "because".
+        state: Its state.
+        time: When it entered that state, in seconds since 1970.
+        by: The user who decided, or `LOOP`.
+        outcome: Whether it helped; empty until that is known.
+        due: The start time of a planned action.
+        remark: Why it failed or needs approval, or who undid it.
+        undo: JSON data for undoing it.
+        steady_s: ``time`` on the loop's monotonic clock; not stored.
     """
 
     id: str
@@ -135,7 +135,7 @@ class Action:
 
     @property
     def sentence(self) -> str:
-        """What was done or would be, and why."""
+        """A description of the action and its reason."""
         verb, past = _VERBS[self.step.remedy]
         begin = {
             "proposed": f"Proposed to {verb}",
@@ -158,7 +158,7 @@ class Action:
 
     @property
     def is_pending(self) -> bool:
-        """Whether nothing has happened yet."""
+        """Whether it has not been applied yet."""
         return self.state in ("proposed", "rehearsed", "planned")
 
     def to_json(self, *, is_open: bool) -> Json:
@@ -181,15 +181,15 @@ class Action:
 
 @dataclass(slots=True)
 class Incident:
-    """A symptom from its begin to its end, with all that was done about it.
+    """The record of a symptom from start to end, with the actions for it.
 
     Attributes:
-        id: Grows with each.
-        key: Where, and what.
-        clause: What was seen.
+        id: Increases with each incident.
+        key: Its subject and kind.
+        clause: The symptom's description.
         opened: Seconds since 1970.
         closed: The same; None while it is open.
-        needs_person: Why the platform does not get further alone; empty while it does.
+        needs_person: Why it needs a user's attention; empty if it does not.
         actions: Oldest first.
     """
 
@@ -203,7 +203,7 @@ class Incident:
 
     @property
     def sentence(self) -> str:
-        """What was seen."""
+        """The symptom as a sentence."""
         return f"{self.clause[:1].upper()}{self.clause[1:]}."
 
     def to_json(self) -> Json:

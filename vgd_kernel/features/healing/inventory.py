@@ -1,4 +1,4 @@
-"""What data a run has, and which of it a restart does not bring back. Runs on the worker.
+"""Lists the data that a run holds, and what a restart would lose. Runs on the worker.
 
 Contexts, node states and held messages are saved, so they survive a restart. Everything else that
 a node may have in memory is listed, also when it is not certain that there is any.
@@ -155,7 +155,7 @@ def _python_variables(code: str) -> Iterator[str]:
 
 
 def _has_setup(code: str) -> bool:
-    """Tell whether a Python module does more when it loads than to import, define and assign."""
+    """Return whether a Python module runs more than imports, definitions and assignments."""
     plain = (ast.Import, ast.ImportFrom, ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)
     return any(
         not _is_constant(each.value)
@@ -177,7 +177,7 @@ def _js_variables(code: str) -> set[str]:
 
 
 def _misses_messages(run: Run, plan: NodePlan) -> bool:
-    """Tell whether a source misses what is sent while it is down; an HTTP caller gets an error."""
+    """Return whether a source silently misses messages while it is down, unlike HTTP."""
     config = plan.config
     if config is None or config.spec.config or not config.is_source():
         return False

@@ -15,7 +15,7 @@ REASON = "The replica that held the message was removed by a deploy, a rollout o
 
 
 def dead_letters_in(values: Mapping[Key, bytes]) -> Iterator[Json]:
-    """Yield a dead letter for each message in some logs of a checkpoint."""
+    """Yield a dead letter for each message in the logs of a stopped replica's checkpoint."""
     for name, pieces in (read_state(values) or {}).get("logs", {}).items():
         for piece in pieces:
             if name == DEAD_LETTERS:

@@ -1,7 +1,7 @@
-"""What each remedy destroys, and what undoing it destroys. Pure.
+"""The data that each remedy destroys when it is applied or undone. Pure.
 
-A step with any loss is only proposed, whatever the rules allow (`guards.objection`). What is not
-known counts as a loss.
+A step with any loss is only proposed, whatever the rules allow (`guards.objection`). Unknown data
+counts as a loss.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ Inventory = Mapping[str, Holding]
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """What the losses of a step depend on.
+    """The inputs for computing the losses of a step.
 
     Attributes:
         inventories: Of the replicas that the step touches, by id; None when one did not answer.
@@ -109,7 +109,7 @@ def _refusal(step: Step, inventory: Inventory, facts: Facts) -> Iterable[str]:
 
 
 class Risk(NamedTuple):
-    """Which replicas a remedy touches, what it destroys there, and what undoing it destroys."""
+    """The replicas that a remedy affects, and the losses of applying and of undoing it."""
 
     scope: Scope
     apply: Losses

@@ -1,19 +1,17 @@
-"""The healer: decides what is done about symptoms. No I/O, no clock.
+"""The healing state machine: decides what to do about symptoms. No I/O, no clock.
 
-An incident opens with a symptom and closes when that has been gone for a while. Meanwhile its steps
-are tried one at a time, those first that have helped before (`guards.in_order`):
+An incident opens with a symptom and closes once that has been absent for a while. Its steps are
+tried one at a time, starting with those that have helped before (`guards.in_order`):
 
-    proposed    the rules or a guard leave it to a person   -> running      `Apply`
+    proposed    a rule or a guard requires approval         -> running      `Apply`
     rehearsed   a dry run                                   -> running      `Apply`
     planned     it waits for a quiet time                   -> running | cancelled
-    running     it is being carried out                     -> done | failed    `Finished`
-    done        its effect is watched: no help when the symptom stays; see `outcomes` when it goes
-                                                            -> undone       `Undone`
+    running     it is being applied                         -> done | failed    `Finished`
+    done        no help if the symptom stays; see `outcome_of` if it goes   -> undone   `Undone`
 
-While an action on a subject runs or is watched, no other one begins there. A round that measured
-nothing judges nothing. Durations count on a clock of its own, the sum of the rounds' lengths, so a
-wall clock that jumps changes the times that are shown and nothing else. It leaves a deployment to
-a rollout that is in progress.
+While an action on a subject runs or its effect is watched, no other one starts there. A round
+without measurements decides nothing. Durations are sums of the rounds' lengths, so a jump of the
+wall clock changes only the displayed times. A deployment with a rollout in progress is left alone.
 """
 
 from __future__ import annotations
@@ -45,20 +43,20 @@ WATCH_S = 30.0
 """Time that a remedy has to show its effect; two rounds of evidence and a restart fit in."""
 
 GONE_S = 15.0
-"""A symptom that is absent so long is over."""
+"""A symptom that is absent this long is resolved."""
 
 SLOW_KINDS: dict[Kind, float] = {"poison": 600.0, "memory": 1800.0, "disk": 1800.0, "cpu": 1800.0}
-"""In place of both for what comes and goes slowly."""
+"""Replaces `WATCH_S` and `GONE_S` for symptoms that change slowly."""
 
 UNMEASURED_S = 3600.0
-"""An incident of which nothing is heard for so long is closed without a verdict."""
+"""An incident without measurements for this long is closed without an outcome."""
 
 MOST_INCIDENTS = 2000
 
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """The findings of a round, at a time since 1970, so many seconds after the one before."""
+    """The findings of a round, with its timestamp and the time since the previous round."""
 
     findings: Findings
     time: float
@@ -67,7 +65,7 @@ class Round:
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """A person wants a step taken, for no incident."""
+    """A user requests a step without an incident."""
 
     subject: Subject
     step: Step
@@ -77,7 +75,7 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class Apply:
-    """A person wants a pending action carried out now."""
+    """A user approves a pending action."""
 
     action: str
     by: str
@@ -86,7 +84,7 @@ class Apply:
 
 @dataclass(frozen=True, slots=True)
 class Finished:
-    """An action was carried out; ``undo`` is what takes it back, ``error`` why it failed."""
+    """An action has finished, with the data to ``undo`` it or an ``error``."""
 
     action: str
     time: float
@@ -96,7 +94,7 @@ class Finished:
 
 @dataclass(frozen=True, slots=True)
 class Undone:
-    """A person has taken an action back, or called off a planned one; ``losses``: of that."""
+    """A user undid an action, which caused ``losses``, or canceled a planned one."""
 
     action: str
     by: str
@@ -109,7 +107,7 @@ Event = Round | Request | Apply | Finished | Undone
 
 @dataclass(frozen=True, slots=True)
 class Changed:
-    """An incident is to be stored; ``note`` is a sentence for the log, may be empty."""
+    """Store an incident, and log ``note`` unless it is empty."""
 
     incident: Incident
     note: str = ""
@@ -117,7 +115,7 @@ class Changed:
 
 @dataclass(frozen=True, slots=True)
 class CarryOut:
-    """An action is to be carried out, and answered by `Finished`."""
+    """Apply an action, then send `Finished`."""
 
     incident: Incident
     action: Action
@@ -131,12 +129,11 @@ class Healer:
 
     Attributes:
         incidents: By id, oldest first.
-        open: Those that are not over.
-        rules: What people have allowed and forbidden.
+        open: The unresolved incidents.
+        rules: The modes that users have set.
     """
 
     def __init__(self, settings: HealingSettings) -> None:
-        """Know nothing yet; see `load`."""
         self._settings = settings
         self.incidents: dict[int, Incident] = {}
         self.open: dict[Key, Incident] = {}
@@ -151,7 +148,7 @@ class Healer:
         self._baselines: dict[str, Baseline] = {}
 
     def load(self, incidents: Iterable[Incident], time: float) -> None:
-        """Take up what a server of before has stored, oldest first."""
+        """Restore stored incidents, oldest first."""
         for incident in incidents:
             self.incidents[incident.id] = incident
             if incident.closed is None:
@@ -315,7 +312,7 @@ class Healer:
     def _take(
         self, incident: Incident, step: Step, action: Action | None, mode: Mode
     ) -> Iterator[Effect]:
-        """Rehearse or begin a step, or plan it; anew when it has become much more urgent."""
+        """Dry-run, start or plan a step; replan it if it has become much more urgent."""
         state = action.state if action is not None else None
         action = action or self._add(incident, step)
         left_s = action.steady_s + action.step.delay_s - self._now_s  # of one that is planned
@@ -337,14 +334,14 @@ class Healer:
 
     @property
     def history(self) -> History:
-        """The actions that were begun or called off, oldest first."""
+        """The actions that were started or canceled, oldest first."""
         return self._history
 
     def _is_watched(self, key: Key, action: Action) -> bool:
         return self._now_s - action.steady_s < SLOW_KINDS.get(key.kind, WATCH_S)
 
     def _is_busy(self, subject: Subject) -> bool:
-        """Tell whether an action on a subject runs, or its effect is still watched."""
+        """Return whether an action on a subject is running or still being watched."""
         return any(
             action.state == "running"
             or (action.state == "done" and self._is_watched(incident.key, action))
@@ -377,5 +374,5 @@ class Healer:
 
 
 def asked_by(user: str) -> str:
-    """Return the reason of an action that a person has asked for."""
+    """Return the reason for an action that a user requested."""
     return f"{user} requested it"

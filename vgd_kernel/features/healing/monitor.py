@@ -1,6 +1,6 @@
-"""Monitor: makes the readings of a round from a snapshot of the metrics.
+"""The monitor phase: collects the readings of a round from a snapshot of the metrics.
 
-Only copies whose metrics hint at trouble are asked for more, so a healthy cluster costs no request.
+Only replicas whose metrics suggest a problem are queried, so a healthy cluster costs no requests.
 """
 
 from __future__ import annotations
@@ -35,10 +35,10 @@ if TYPE_CHECKING:
 ANSWER_LIMIT_S = 3.0
 
 LEAST_TIMED = 20
-"""Messages of a round from which a p99 says something."""
+"""Minimum messages in a round for a meaningful p99."""
 
 PROVEN_S = 3600.0
-"""What goes wrong with a revision that has run for so long is hardly the change's fault."""
+"""After a revision has run this long, problems are unlikely to be caused by its changes."""
 
 _NODE_COUNTS = ("vgd_node_messages_total", "vgd_node_errors_total")
 _SETTLED = frozenset({"passed", "accepted"})
@@ -47,7 +47,7 @@ logger = logging.getLogger(__name__)
 
 
 async def ask_copy(deployments: Deployments, id: str, question: str, **args: Any) -> Any:
-    """Ask the run of one copy.
+    """Send a request to the run of one replica.
 
     Raises:
         DeploymentStateError: It does not run now.
@@ -67,7 +67,7 @@ class Monitor:
     def __init__(
         self, deployments: Deployments, *, most_workers: int, clock: Callable[[], float] = time.time
     ) -> None:
-        """Look at these; the own cluster may grow to so many workers."""
+        """Set up monitoring; the built-in cluster may grow to ``most_workers``."""
         self._clock = clock
         self._deployments = deployments
         self._most_workers = most_workers
@@ -75,7 +75,7 @@ class Monitor:
         self._grown: dict[tuple[str, str, str], float] = {}
 
     async def observe(self, snapshot: Snapshot, unwell: Collection[str]) -> Observation:
-        """Return the readings; the copies of the deployments ``unwell`` are asked in any case."""
+        """Return the readings. Replicas of ``unwell`` deployments are always queried."""
         machine = self._deployments.controller.machine
         copies = [
             copy.id
@@ -112,7 +112,7 @@ class Monitor:
         return Observation(flows, workers, may_grow=0 < own < self._most_workers)
 
     def _is_metered(self, copy: Copy) -> bool:
-        """Tell whether the metrics of a replica arrive too rarely to judge its nodes."""
+        """Return whether a replica's metrics arrive too rarely to judge its nodes."""
         card = self._deployments.controller.machine.workers.get(copy.address)
         return card is not None and card.uplink == METERED
 
@@ -173,7 +173,7 @@ class Monitor:
         )
 
     def _uncaught(self, copy: str, report: Json) -> dict[str, tuple[float, Json]]:
-        """Return, by node, the share of its recent errors that nobody caught, and the last one."""
+        """Return, by node, the uncaught share of its recent errors, and the last one."""
         run, before = self._errors_before.get(copy, ("", {}))
         shares = {}
         for node, now in report.get("errors", {}).items():

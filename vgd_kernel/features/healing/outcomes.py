@@ -8,7 +8,7 @@ from vgd_kernel.features.healing.incidents import Action, Kind, Outcome
 from vgd_kernel.features.healing.readings import LastFailure
 
 CONTAINING = frozenset({"open_circuit", "pause_source", "set_aside"})
-"""Remedies that limit the harm; they do nothing about the cause."""
+"""Remedies that limit the harm without fixing the cause."""
 
 SAME_LOAD = 0.8
 """With less of the traffic than this, the lower load explains a recovery."""
@@ -22,7 +22,7 @@ _SETTLE_S = {"roll_back": 5.0}
 
 @dataclass(frozen=True, slots=True)
 class Baseline:
-    """How things were when an action began.
+    """The state when an action started, for deciding whether it helped.
 
     Attributes:
         time: Seconds since 1970.
@@ -47,12 +47,12 @@ def outcome_of(
     """Return the outcome of an action whose symptom is gone, and why it is not *helped*.
 
     Args:
-        kind: Of the symptom.
-        action: The action, which is done.
-        before: None when another server carried it out.
-        traffic: As in `Baseline`, now.
-        lasted_s: For how long after the action the symptom was still seen.
-        failure: The last one of the node, for symptoms that are errors.
+        kind: The symptom's kind.
+        action: The finished action.
+        before: None if another server applied it.
+        traffic: The current traffic, as in `Baseline`.
+        lasted_s: How long the symptom persisted after the action.
+        failure: The node's last failure, for symptoms that are errors.
     """
     if action.step.remedy in CONTAINING:
         return "unknown", "" if kind == "poison" else "the problem resolved on its own"
@@ -72,7 +72,7 @@ def outcome_of(
 def _of_errors(
     kind: Kind, action: Action, before: Baseline, failure: LastFailure | None
 ) -> tuple[Outcome, str]:
-    """A remedy helped when the errors went on until it began, and none came after it."""
+    """A remedy helped if the errors continued until it started, and none came after it."""
     if failure is None:
         return "unknown", ""
     if failure.time > action.time + _SETTLE_S.get(action.step.remedy, 0.0):

@@ -1,4 +1,4 @@
-"""Makes forecasts and the capacity from the time series, and symptoms from urgent forecasts."""
+"""Builds forecasts and capacity from the time series, and symptoms from urgent forecasts."""
 
 from __future__ import annotations
 
@@ -38,18 +38,18 @@ SERIES: Mapping[Resource, str] = {
 TRAFFIC = "vgd_flow_inputs_per_second"
 
 AT_LIMIT = 0.95
-"""A level that stands this near its limit no longer rises, and is not well either."""
+"""A level this near its limit no longer rises, but is not healthy either."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outlook:
-    """What the history says.
+    """The forecasts and capacity that follow from the time series.
 
     Attributes:
-        forecasts: Of the resources that rise.
+        forecasts: The rising resources.
         quiet_in_s: Time to the best moment for replacing a worker whose memory is running out.
-        doubtful: What stands at its limit, or was not measured.
-        capacity: See `vgd_kernel.features.healing.capacity`.
+        doubtful: Resources that are at their limit or unmeasured.
+        capacity: See `forecasts.capacity`.
     """
 
     forecasts: tuple[Forecast, ...] = ()
@@ -61,13 +61,10 @@ class Outlook:
 def look_ahead(
     series: SeriesStore, snapshot: Snapshot, hosts: Mapping[str, str], *, since: float
 ) -> Outlook:
-    """Return the outlook; it blocks on the store.
+    """Return the outlook. Blocks on the store.
 
-    Args:
-        series: The history.
-        snapshot: The present.
-        hosts: The machine of each worker, by its name; those of one share disk and free memory.
-        since: What was recorded before is of a clock that has jumped, and gives no slope.
+    ``hosts`` maps workers to machines, whose disk and free memory they share. Samples before
+    ``since`` precede a clock jump, and are not used for slopes.
     """
     now, doubtful = snapshot.time_s, set()
     forecasts: list[Forecast] = []
@@ -163,7 +160,7 @@ def _steps(forecast: Forecast, outlook: Outlook, seen: Observation) -> tuple[Ste
         return ()
     if forecast.resource == "memory":
         delay_s = outlook.quiet_in_s.get(worker.name, 0.0)
-        # which copy leaks is not known, so a person decides on the likeliest
+        # the leaking replica is unknown, so propose restarting the likeliest
         busiest = steps.restart_copy(hosted[0][1]) if hosted and not worker.is_own else None
         return steps.those_that_apply(steps.restart_worker(worker, delay_s=delay_s), busiest)
     moving = steps.move_copy(hosted[0][1], seen) if len(hosted) > 1 else None

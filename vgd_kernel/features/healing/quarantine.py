@@ -1,4 +1,4 @@
-"""The dead-letter queues: failed messages are fetched from the workers, stored, and sent again."""
+"""The dead-letter queues: fetches failed messages from workers, stores and resends them."""
 
 from __future__ import annotations
 
@@ -23,24 +23,23 @@ if TYPE_CHECKING:
     from vgd_kernel.features.healing.store import HealingTables
 
 MOST_MESSAGES = 10_000
-"""In the dead-letter queue of one deployment."""
+"""Limit for the dead-letter queue of one deployment."""
 
 MOST_BATCHES = 10
-"""Fetched from a replica at a time. Monitoring waits meanwhile, and failures may never stop."""
+"""Batches per replica and round. Monitoring waits meanwhile, and failures may never stop."""
 
 ASKED_IN_TURN = 2
-"""More replicas are first asked together, because the round trips to a fleet would add up."""
+"""More replicas are first polled concurrently, because round trips would add up."""
 
 
 class Quarantine:
-    """The lists of all deployments.
+    """The dead-letter queues of all deployments.
 
     Attributes:
         counts: How many messages wait, by deployment.
     """
 
     def __init__(self, deployments: Deployments, tables: HealingTables, states: StateTable) -> None:
-        """Prepare; `count` reads what is there."""
         self._deployments = deployments
         self._tables, self._states = tables, states
         self._searched: dict[str, tuple[int, bool]] = {}  # replicas that do not run
@@ -50,7 +49,7 @@ class Quarantine:
         deployments.controller.backlogs.dead_letters = self.add
 
     async def count(self) -> None:
-        """Read anew how many messages wait."""
+        """Reload `counts` from the store."""
         self.counts = await asyncio.to_thread(self._tables.counts)
 
     async def collect(self, flow: str, *, is_periodic: bool = False) -> None:
@@ -162,7 +161,7 @@ class Quarantine:
         return [copy.id for copy in item.wanted() if copy.phase == "running"] if item else []
 
     async def messages(self, flow: str) -> list[Json]:
-        """Return the list of a deployment, oldest first.
+        """Return the dead-letter queue of a deployment, oldest first.
 
         Raises:
             UnknownDeploymentError: There is none.
@@ -178,19 +177,15 @@ class Quarantine:
         ]
 
     async def send(self, flow: str, id: int, mended: Json | None = None, *, node: str = "") -> str:
-        """Hand a message to its node again, take it off the list, and return the node's id.
+        """Resend a message, remove it from the queue, and return the receiving node's id.
 
-        Args:
-            flow: The deployment.
-            id: Of the message in its list.
-            mended: What is sent in its place.
-            node: Id or name of another node that is to get it.
+        ``mended`` replaces the message, and ``node`` (an id or name) its receiver.
 
         Raises:
             UnknownDeploymentError: There is no such deployment or message.
             UnknownNodeError: Its node is gone.
-            DeploymentStateError: The deployment does not run.
-            FlowError: Only a preview of it was kept, or the mended one cannot be read.
+            DeploymentStateError: The deployment is not running.
+            FlowError: Only a preview of it was stored, or the replacement cannot be read.
         """
         async with self._locks[flow]:
             row = await self._row(flow, id)
@@ -205,7 +200,7 @@ class Quarantine:
         return str(target if node else row["author"])
 
     async def _hand(self, flow: str, own: str, node: str, msg: Json) -> None:
-        """Hand a message to the copy that failed on it, else to another one that has the node."""
+        """Send a message to the replica that failed on it, or another one with the node."""
         copies = sorted(self._copies(flow), key=lambda copy: copy != own)
         if not copies:
             raise DeploymentStateError(f'"{flow}" is not running. Start it first.')
@@ -217,7 +212,7 @@ class Quarantine:
         )
 
     async def drop(self, flow: str, id: int) -> None:
-        """Take a message off the list.
+        """Delete a message from the queue.
 
         Raises:
             UnknownDeploymentError: There is no such deployment or message.

@@ -1,4 +1,4 @@
-"""What healing asks of a run: how it is beyond its metrics, and the remedies that act inside it."""
+"""Handles the ``heal.*`` requests inside a run: health reports, dead letters and remedies."""
 
 from __future__ import annotations
 
@@ -14,25 +14,25 @@ from vgd_kernel.services import exact
 from vgd_kernel.services.inspection import Ask, Inspection
 
 MOST_CIRCUITS = 50
-"""Reported of one run, the worst first."""
+"""Maximum circuits in the report of one run, the worst first."""
 
 
 class RunRepairs:
-    """Answers the questions ``heal.*``."""
+    """Handles the ``heal.*`` requests; ``run`` returns the run or raises `FlowError`."""
 
     def __init__(self, run: Callable[[], Run]) -> None:
-        """Take what returns the run, and raises a `FlowError` when there is none."""
         self._run = run
         self._failures = Failures()
 
     def prepare(self, run: Run) -> None:
-        """Hear the errors of a run from its start."""
-        if run.custody.is_available:  # nobody heals or fetches anything of other runs
+        """Record the errors of a run from its start."""
+        # other runs are not healed, and their messages are not fetched
+        if run.custody.is_available:
             self._failures = Failures(run.custody.dead_letters, run.custody.count_lost)
             run.repairs.on_error(self._failures.hear)
 
     def questions(self) -> Mapping[str, Ask]:
-        """Return the questions by name."""
+        """Return the request handlers by name."""
         run = self._run
         return {
             "heal.report": self._report,
@@ -68,7 +68,7 @@ class RunRepairs:
         self._run().commons.offered(node, circuits.SWITCH).answer(target, is_open)
 
     def _send(self, node: str, msg: Any) -> bool:
-        """Hand a message that was set aside to a node; False when that does not run here."""
+        """Send a dead letter to a node; return False if the node does not run here."""
         if self._run().plan_of(node) is None:
             return False
         try:
@@ -85,7 +85,7 @@ class RunRepairs:
 
 
 def attach(inspection: Inspection) -> None:
-    """Add the questions ``heal.*``."""
+    """Register the ``heal.*`` requests."""
     repairs = RunRepairs(inspection.running)
     inspection.on_prepare(repairs.prepare)
     inspection.questions.add(repairs.questions())

@@ -1,4 +1,4 @@
-"""What the loop knows of deployments and workers in one round. None means: not measured."""
+"""The measurements of deployments and workers in one round. None means not measured."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ class LastFailure:
 
 @dataclass(frozen=True, slots=True)
 class NodeReading:
-    """A node in the last round.
+    """The measurements of a node in the last round.
 
     Attributes:
         label: Its name, else its type.
-        messages: That it received.
-        failures: Of these, those that it failed on with no catch node to take the error.
-        error: Text of the last of them.
-        last: The last of them; None without one, and from older workers.
+        messages: Messages received.
+        failures: Messages that raised an uncaught error.
+        error: The last error's message.
+        last: The last failure; None without one, and from older workers.
     """
 
     label: str
@@ -43,7 +43,7 @@ class NodeReading:
 
     @property
     def cause(self) -> Cause:
-        """What its errors point to."""
+        """The likely cause of its errors."""
         return self.last.cause if self.last else "unknown"
 
 
@@ -87,21 +87,21 @@ class CircuitReading:
 
 @dataclass(frozen=True, slots=True)
 class CopyReading:
-    """A copy of a deployment.
+    """The measurements of a replica.
 
     Attributes:
-        id: Of the copy.
+        id: The replica's id.
         worker: Name of its worker; empty when it has none.
-        has_failed: It is not started again.
+        has_failed: It is no longer restarted.
         device: Its device, if it is an instance in a group; that is neither moved nor scaled.
-        replicas: Copies of its partition.
+        replicas: The number of replicas of its partition.
         nodes: By id.
-        fullness: Waiting messages as a share of the limit, in the fullest tab.
+        fullness: Queued messages as a share of the limit, in the fullest tab.
         p99_s: Time of a message in a node; None when too few were timed.
-        busy_cores: What it took of its worker.
-        tabs: The fullest first; known only of a copy that was asked.
-        circuits: The same.
-        poison: Node and error of a message that the worker holds for setting aside.
+        busy_cores: Its CPU usage.
+        tabs: The fullest first; known only if the replica was queried.
+        circuits: Its connections; likewise.
+        poison: Node and error of a failed message that the worker holds.
     """
 
     id: str
@@ -120,16 +120,16 @@ class CopyReading:
 
 @dataclass(frozen=True, slots=True)
 class FlowReading:
-    """A deployment that is to run.
+    """The state of a deployment that should be running.
 
     Attributes:
         name: Its name.
-        revision: The newest.
-        copies: All of them.
-        last_good: The revision to go back to.
-        is_settled: This revision was judged by a rollout, has run for long, or is a way back.
-        is_rolling: A rollout is in progress, which judges for itself.
-        ends_workers: It has failed because workers kept dying under it.
+        revision: The newest revision.
+        copies: Its replicas.
+        last_good: The revision to roll back to.
+        is_settled: This revision passed a rollout, has run for long, or is itself a rollback.
+        is_rolling: A rollout is in progress, which has its own checks.
+        ends_workers: It failed because it kept crashing workers.
     """
 
     name: str
@@ -158,12 +158,12 @@ class WorkerReading:
 
 @dataclass(frozen=True, slots=True)
 class Observation:
-    """One round.
+    """All readings of one round.
 
     Attributes:
         flows: By name.
-        workers: By name; those that are being drained are left out.
-        may_grow: The own cluster has fewer workers than its settings allow.
+        workers: By name, without those that are being drained.
+        may_grow: The built-in cluster has fewer workers than its settings allow.
     """
 
     flows: Mapping[str, FlowReading] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""Execute: carries remedies out on the cluster, and takes them back."""
+"""The execute phase: applies remedies to the cluster, and undoes them."""
 
 from __future__ import annotations
 
@@ -18,14 +18,13 @@ if TYPE_CHECKING:
     from vgd_kernel.services.cluster.card import WorkerCard
 
 WAIT_S = 25.0
-"""For a worker to start, or copies to move; a person's request is answered within 30 s."""
+"""Timeout for a worker to start or replicas to move; a request is answered within 30 s."""
 
 
 class Remedies:
-    """Every method raises a `VgdError` that says why it cannot be done."""
+    """Applies and undoes remedies. Every method raises a `VgdError` if it cannot."""
 
     def __init__(self, deployments: Deployments, quarantine: Quarantine) -> None:
-        """Act on these deployments."""
         self._deployments = deployments
         self._quarantine = quarantine
         self._controller = deployments.controller
@@ -33,7 +32,7 @@ class Remedies:
         self._growing = asyncio.Lock()
 
     async def carry_out(self, flow: str, action: Action) -> Json:
-        """Do it; return what `take_back` needs."""
+        """Apply an action, and return the data that `undo` needs."""
         step, args = action.step, action.step.args
         self._leave_rollout(flow)
         match step.remedy:
@@ -77,7 +76,7 @@ class Remedies:
         return {}
 
     async def take_back(self, flow: str, action: Action, by: str) -> None:
-        """Undo what `carry_out` has done; a restart leaves nothing to undo."""
+        """Undo an action; a restart leaves nothing to undo."""
         step, args = action.step, action.step.args
         self._leave_rollout(flow)
         match step.remedy:
@@ -131,7 +130,7 @@ class Remedies:
         )
 
     async def _restart(self, id: str, worker: str = "") -> None:
-        """Start a copy anew, on a worker that is named or on its own, and wait until it runs."""
+        """Restart a replica, optionally on another worker, and wait until it runs."""
         self._leave_rollout(deployment_of(id))
         copy, address = self._machine.copy(id), self._worker(worker).address if worker else ""
         before = copy and (copy.epoch, copy.phase)
@@ -162,7 +161,7 @@ class Remedies:
             return fresh()[0]
 
     async def _retire(self, card: WorkerCard) -> None:
-        """Empty a worker of the own cluster and end it; one that cannot be emptied stays."""
+        """Drain and stop a built-in worker; one that cannot be drained keeps running."""
         copies = [copy.id for copy in self._machine.copies_on(card.address)]
         await self._controller.post(Drain(card.address)).wait()
         if any(self._machine.copies_on(card.address)):
@@ -171,7 +170,7 @@ class Remedies:
                 f"No other worker can take over everything that runs on {card.name}."
             )
 
-        def have_moved() -> bool:  # a copy starts when its last state has come from the old worker
+        def have_moved() -> bool:  # a replica starts once the old worker has sent its state
             moved = map(self._machine.copy, copies)
             return all(copy is None or copy.phase != "starting" for copy in moved)
 
@@ -184,7 +183,7 @@ class Remedies:
 async def _until(claim: Callable[[], bool], complaint: str) -> None:
     try:
         async with asyncio.timeout(WAIT_S):
-            while not claim():  # noqa: ASYNC110 - the machine tells nobody of its workers
+            while not claim():  # noqa: ASYNC110 - the state machine has no events for this
                 await asyncio.sleep(0.02)
     except TimeoutError:
         raise DeploymentStateError(

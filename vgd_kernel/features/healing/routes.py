@@ -1,4 +1,4 @@
-"""Healing: incidents and their actions, rules for remedies, and messages that were set aside."""
+"""REST routes for incidents, actions, healing rules and the dead-letter queue."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _OF_WORKERS = ("add_worker", "restart_worker")
 
 
 class ActionBody(Body):
-    """A remedy that a person wants carried out, or only rehearsed."""
+    """A request to apply a remedy, optionally as a dry run."""
 
     flow: str
     remedy: Remedy
@@ -27,7 +27,7 @@ class ActionBody(Body):
 
 
 class RuleBody(Body):
-    """What may be done; ``*`` stands for every deployment or remedy."""
+    """A healing rule; ``*`` matches every deployment or remedy."""
 
     flow: str = "*"
     remedy: Remedy | Literal["*"] = "*"
@@ -35,7 +35,7 @@ class RuleBody(Body):
 
 
 class ResendBody(Body):
-    """What is sent in place of a message, and to which other node; neither is needed."""
+    """An optional replacement message and receiving node."""
 
     msg: dict[str, Any] | None = None
     node: str = ""
@@ -43,7 +43,7 @@ class ResendBody(Body):
 
 class _Treating(VGDHandler):
     async def check(self, remedy: str) -> None:
-        """Refuse a remedy that starts or ends workers to who may not change them."""
+        """Require ``workers:change`` for a remedy that starts or stops workers."""
         if remedy in _OF_WORKERS and not await has_permission(self, "workers:change"):
             raise web.HTTPError(403, refusal("workers:change"))
 
@@ -63,7 +63,7 @@ class ActionsHandler(_Treating):
 
     @allowed("deployments:change")
     async def post(self) -> None:
-        """Carry out a remedy, or say what that would do."""
+        """Apply a remedy, or describe it in a dry run."""
         body = self.body(ActionBody)
         await self.check(body.remedy)
         healing = (await self.platform())[Healing]
@@ -79,7 +79,7 @@ class ApplyHandler(_Treating):
 
     @allowed("deployments:change")
     async def post(self, action: str) -> None:
-        """Carry out an action that waits."""
+        """Apply a pending action."""
         healing = (await self.platform())[Healing]
         await self.check(healing.remedy_of(action))
         self.answer(await healing.apply(action, by=self.user))
@@ -90,7 +90,7 @@ class UndoHandler(_Treating):
 
     @allowed("deployments:change")
     async def post(self, action: str) -> None:
-        """Take an action back."""
+        """Undo an action."""
         healing = (await self.platform())[Healing]
         await self.check(healing.remedy_of(action))
         self.answer(await healing.undo(action, by=self.user))
@@ -114,7 +114,7 @@ class SetAsideHandler(VGDHandler):
 
     @allowed("deployments:read")
     async def get(self, name: str) -> None:
-        """Return the messages that were set aside."""
+        """Return the dead-letter queue."""
         self.answer({"messages": await (await self.platform())[Healing].quarantine.messages(name)})
 
 
@@ -123,7 +123,7 @@ class SetAsideMessageHandler(VGDHandler):
 
     @allowed("deployments:run")
     async def post(self, name: str, message: str) -> None:
-        """Send a message again, as it is or mended."""
+        """Resend a message, or a corrected version of it."""
         body, id = self.body(ResendBody), self.path_number("message", message)
         quarantine = (await self.platform())[Healing].quarantine
         self.answer({"node": await quarantine.send(name, id, body.msg, node=body.node)})

@@ -1,4 +1,4 @@
-"""Healing in a server."""
+"""Sets up the healing service in a server."""
 
 from __future__ import annotations
 

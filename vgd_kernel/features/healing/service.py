@@ -1,8 +1,8 @@
-"""The loop of healing, and what people ask of it: the driver of the `Healer`.
+"""The healing service: drives the `Healer` state machine, and handles requests from users.
 
-Each snapshot of the metrics is one round of MAPE-K: `monitor` reads, `analysis` and `predicting`
-find symptoms, `machine` and `guards` plan, `remedies` execute, and the incidents in the store are
-the knowledge.
+Each snapshot of the metrics is one round of MAPE-K: `monitor` reads, `analysis` and `outlook` find
+symptoms, `machine` and `guards` plan, `remedies` execute, and the stored incidents are the
+knowledge.
 """
 
 from __future__ import annotations
@@ -50,10 +50,10 @@ logger = logging.getLogger(__name__)
 
 
 class Healing:
-    """Keeps the deployments of a server healthy. All calls on its loop.
+    """Keeps the deployments of a server healthy. Use it on the server's event loop.
 
     Attributes:
-        quarantine: The messages that are set aside.
+        quarantine: The dead-letter queues.
     """
 
     def __init__(
@@ -69,19 +69,7 @@ class Healing:
         most_workers: int = 0,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """Prepare; `start` does the work.
-
-        Args:
-            deployments: What is looked after.
-            tables: Where the knowledge is kept.
-            settings: How much it may do.
-            states: The saved states of the deployments.
-            collector: Its snapshots are the rounds.
-            series: The history that forecasts are made from.
-            alerts: Reaches people.
-            most_workers: What the own cluster may grow to.
-            clock: Wall-clock seconds.
-        """
+        """Set up the loop; the built-in cluster may grow to ``most_workers``."""
         self._deployments = deployments
         self._tables = tables
         self._settings = settings
@@ -105,7 +93,7 @@ class Healing:
         self._steady_since = 0.0
 
     async def start(self) -> None:
-        """Take up the knowledge, and begin with the next snapshot."""
+        """Load incidents and rules, and subscribe to the collector's snapshots."""
         rows = await asyncio.to_thread(self._tables.incidents)
         self._healer.load(map(Incident.from_row, rows), self._clock())
         await self._read_rules()
@@ -119,14 +107,14 @@ class Healing:
             self._collector.subscribe(self._set_aside)
 
     async def close(self) -> None:
-        """Give up what is being carried out; call it when the collector has ended."""
+        """Cancel running remedies and save. Call it after the collector has stopped."""
         await self._tasks.close()
         await self._save()
 
     # -- the loop ------------------------------------------------------------------------------
 
     async def look(self, snapshot: Snapshot) -> None:
-        """Make one round; remedies go on beside the rounds that follow."""
+        """Run one round. Remedies continue in the background."""
         unwell = {key.subject.flow for key in self._healer.open}
         seen = await self._monitor.observe(snapshot, unwell)
         findings = self._analysis.look(seen, snapshot.elapsed_s)
@@ -229,7 +217,7 @@ class Healing:
     async def request(
         self, flow: str, remedy: Remedy, target: str = "", *, by: str, dry_run: bool = False
     ) -> Json:
-        """Carry out a remedy for a person, whatever rules and guards say; return the action.
+        """Apply a remedy for a user, ignoring rules and guards; return the action.
 
         Raises:
             UnknownDeploymentError: There is no such deployment.
@@ -256,7 +244,7 @@ class Healing:
         )
 
     async def apply(self, id: str, *, by: str) -> Json:
-        """Carry out a proposed, rehearsed or planned action now, and return it.
+        """Apply a proposed, dry-run or planned action now, and return it.
 
         Raises:
             UnknownDeploymentError: There is no such action.
@@ -271,7 +259,7 @@ class Healing:
         return action.to_json(is_open=False)
 
     async def undo(self, id: str, *, by: str) -> Json:
-        """Take an action back, or call off a planned one; the loop does not repeat it for a day.
+        """Undo an action or cancel a planned one; the loop does not repeat it for a day.
 
         Raises:
             UnknownDeploymentError: There is no such action.
@@ -310,7 +298,7 @@ class Healing:
         return pair
 
     async def set_rule(self, flow: str, remedy: str, mode: Mode | None, *, by: str) -> list[Json]:
-        """Say what may be done, of a deployment and a remedy or of all (``*``); return all rules.
+        """Set the mode for a deployment and a remedy (``*`` for all); return all rules.
 
         None as the mode removes a rule.
 

@@ -1,6 +1,7 @@
-"""Makes remedies concrete, and says which override no choice of the flow's author. Pure.
+"""Builds the concrete step for each remedy, and picks the one that a user requests. Pure.
 
-Each function returns None where its remedy does not apply. `losses` adds what a step destroys.
+A builder returns None where its remedy does not apply. A step is *safe* if it overrides no choice
+of the flow's author. `losses` adds the data that it destroys.
 """
 
 from __future__ import annotations
@@ -20,10 +21,10 @@ from vgd_kernel.features.healing.readings import (
 from vgd_kernel.model.placement import MOST_REPLICAS
 
 PAUSE_S = 120
-"""Sources go on by themselves after this time, so a server that ends leaves none paused."""
+"""Sources resume automatically after this time, so a stopped server leaves none paused."""
 
 MOST_QUEUED = 1_000_000
-"""The fuse of a run (`RunOptions.most_queued`); a higher limit would never be reached."""
+"""The hard limit of a run (`RunOptions.most_queued`); a higher one is never reached."""
 
 
 def restart_node(copy: CopyReading, node: str, *, is_safe: bool = False) -> Step | None:
@@ -41,12 +42,12 @@ def reset_node(copy: CopyReading, node: str) -> Step | None:
 
 
 def restart_copy(copy: CopyReading, *, is_safe: bool = False) -> Step:
-    """Stop a copy and start it anew from its last state."""
+    """Restart a replica from its last saved state."""
     return Step("restart_copy", copy.id, f'replica "{copy.id}"', is_safe=is_safe)
 
 
 def move_copy(copy: CopyReading, seen: Observation, *, only_at_ease: bool = True) -> Step | None:
-    """Start a copy on the least busy other worker; safe while other replicas carry on."""
+    """Move a replica to the least busy other worker; safe while other replicas keep running."""
     loads = {
         worker.name: worker.load
         for worker in seen.workers.values()
@@ -64,7 +65,7 @@ def move_copy(copy: CopyReading, seen: Observation, *, only_at_ease: bool = True
 
 
 def scale(copy: CopyReading, seen: Observation) -> Step | None:
-    """Run one more copy. Each has its own sources and contexts: safe where there are several."""
+    """Add a replica. Each has its own sources and contexts, so it is safe only with several."""
     if copy.device or copy.replicas >= MOST_REPLICAS:
         return None
     partition, count = partition_of(copy.id), copy.replicas
@@ -79,7 +80,7 @@ def scale(copy: CopyReading, seen: Observation) -> Step | None:
 
 
 def raise_limit(copy: CopyReading, tab_id: str = "") -> Step | None:
-    """Double the queue limit of a tab, the fullest by default, until the copy starts anew."""
+    """Double the queue limit of a tab, the fullest by default, until the replica restarts."""
     tab = next((tab for tab in copy.tabs if tab_id in ("", tab.id)), None)
     if tab is None or tab.limit >= MOST_QUEUED:
         return None
@@ -103,14 +104,14 @@ def pause_source(copy: CopyReading, tab_id: str = "") -> Step | None:
 
 
 def open_circuit(copy: CopyReading, circuit: CircuitReading) -> Step:
-    """Refuse calls to a target at once, until a probe gets an answer."""
+    """Fail calls to a target immediately, until a probe gets a response."""
     phrase = f"the circuit breaker for {circuit.target} until it responds again"
     args = {"copy": copy.id, "node": circuit.node}
     return Step("open_circuit", circuit.target, phrase, args)
 
 
 def set_aside() -> Step:
-    """Keep the messages that a flow fails on, for a person to mend."""
+    """Move the messages that a flow fails on to the dead-letter queue."""
     return Step("set_aside", "", "the failed messages to the dead-letter queue", is_safe=True)
 
 
@@ -128,7 +129,7 @@ def roll_back(flow: FlowReading, *, is_safe: bool = False) -> Step | None:
 
 
 def add_worker(worker: WorkerReading, seen: Observation) -> Step | None:
-    """Start another worker of the own cluster, for the busiest copy of one that has several."""
+    """Add a worker to the built-in cluster, for the busiest replica of a shared worker."""
     hosted = seen.copies_on(worker.name)
     if not worker.is_own:
         return None
@@ -138,7 +139,7 @@ def add_worker(worker: WorkerReading, seen: Observation) -> Step | None:
 
 
 def restart_worker(worker: WorkerReading, *, delay_s: float = 0.0) -> Step | None:
-    """Start a fresh worker, move all copies there and end the old one."""
+    """Start a new worker, move all replicas there, and stop the old one."""
     if not worker.is_own:
         return None
     phrase = f"worker {worker.name} with a new one"

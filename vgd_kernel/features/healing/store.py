@@ -1,4 +1,4 @@
-"""What healing remembers: incidents, the rules that people have set, and messages set aside."""
+"""The tables of incidents, healing rules and dead letters."""
 
 from __future__ import annotations
 
@@ -12,10 +12,9 @@ Json = dict[str, Any]
 
 
 class HealingTables:
-    """Reads and writes them; every method is one transaction."""
+    """Reads and writes the healing tables; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def incidents(self) -> list[Json]:
@@ -24,7 +23,7 @@ class HealingTables:
         return [json.loads(body) for (body,) in rows]
 
     def put_incidents(self, incidents: Iterable[Mapping[str, Any]], *, most: int) -> None:
-        """Add or replace incidents; closed ones that are older than the last ``most`` go."""
+        """Add or replace incidents, and delete closed ones beyond the last ``most``."""
         rows = [(row["id"], row["closed"], json.dumps(row)) for row in incidents]
         with self._database.transaction() as connection:
             connection.executemany("INSERT OR REPLACE INTO incident VALUES (?, ?, ?)", rows)
@@ -51,11 +50,11 @@ class HealingTables:
                 )
 
     def counts(self) -> dict[str, int]:
-        """Return how many messages are set aside, by deployment."""
+        """Return the number of dead letters by deployment."""
         return dict(self._database.read("SELECT deployment, count(*) FROM set_aside GROUP BY 1"))
 
     def messages(self, deployment: str, id: int | None = None) -> list[Json]:
-        """Return the messages that are set aside, oldest first; or that of one id."""
+        """Return a deployment's dead letters, oldest first, or the one with an id."""
         rows = self._database.read(
             "SELECT id, body FROM set_aside WHERE deployment = ? AND id = coalesce(?, id) "
             "ORDER BY id",
@@ -64,7 +63,7 @@ class HealingTables:
         return [{"id": id, "flow": deployment, **json.loads(body)} for id, body in rows]
 
     def add_messages(self, deployment: str, messages: Iterable[Mapping[str, Any]]) -> None:
-        """Set messages aside; nothing happens when the deployment was removed meanwhile."""
+        """Store dead letters, unless the deployment was removed meanwhile."""
         with self._database.transaction() as connection:
             connection.executemany(
                 "INSERT INTO set_aside (deployment, body) "
@@ -73,6 +72,5 @@ class HealingTables:
             )
 
     def remove_message(self, id: int) -> None:
-        """Forget a message."""
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM set_aside WHERE id = ?", (id,))

@@ -1,4 +1,4 @@
-"""Tells of incidents where people look: a deployment's log and description, and the alerts."""
+"""Reports incidents in a deployment's log and description, and as alerts."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.healing.quarantine import Quarantine
 
 RECENT_S = 3600.0
-"""So long the description of a deployment still says what was done to it."""
+"""How long a deployment's description mentions its last action."""
 
 _PREDICTED = frozenset({"memory", "disk", "cpu"})
 _MILD = frozenset({"backlog", "crowded", "slow", "poison"})
@@ -25,7 +25,7 @@ logger = logging.getLogger(__name__)
 
 
 class Alerts(Protocol):
-    """What reaches a person; see `vgd_kernel.features.monitoring.alerts`."""
+    """The part of `vgd_kernel.features.monitoring.alerts` that healing uses."""
 
     def note(
         self,
@@ -40,11 +40,11 @@ class Alerts(Protocol):
         """Fire an alert."""
 
     def resolve(self, name: str, *, flow: str, labels: Mapping[str, str]) -> object:
-        """End it."""
+        """Resolve an alert."""
 
 
 class Teller:
-    """Is told of every change of an incident."""
+    """Logs every change of an incident, and fires and resolves its alert."""
 
     def __init__(
         self,
@@ -53,7 +53,6 @@ class Teller:
         quarantine: Quarantine,
         clock: Callable[[], float],
     ) -> None:
-        """Prepare; ``clock`` gives wall-clock seconds."""
         self._deployments = deployments
         self._alerts = alerts
         self._quarantine = quarantine
@@ -63,7 +62,7 @@ class Teller:
         self._alerted: set[int] = set()
 
     def tell(self, incident: Incident, note: str = "") -> None:
-        """Take an incident as it is now; ``note`` is a sentence for the logs."""
+        """Report the current state of an incident; ``note`` is a sentence for the logs."""
         flow = incident.key.subject.flow
         if incident.closed is None:
             self._open[flow][incident.id] = incident
@@ -85,7 +84,7 @@ class Teller:
         return [i.name for i in items if any(copy.address in addresses for copy in i.wanted())]
 
     def _alert(self, incident: Incident) -> None:
-        """A prediction always reaches a person; another incident when the loop gets no further."""
+        """Alert on every forecast, and on other incidents when they need attention."""
         (flow, worker), kind, _ = incident.key
         name = "LimitAhead" if kind in _PREDICTED else "HealingNeedsPerson"
         labels = {"kind": kind, "incident": str(incident.id)} | (
@@ -111,7 +110,7 @@ class Teller:
             self._alerts.resolve(name, flow=flow, labels=labels)
 
     def remark(self, flow: str) -> Json:
-        """Return what the description of a deployment says under ``healing``."""
+        """Return the ``healing`` field of a deployment's description."""
         incidents = self._open.get(flow, {})
         newest = next(reversed(incidents.values()), None)
         sentence = newest.sentence if newest is not None else ""

@@ -1,4 +1,4 @@
-"""``vgd heal``: what went wrong and what was done; approve, undo, rehearse and forbid remedies."""
+"""``vgd heal``: list incidents; approve, undo, dry-run and disable remedies."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def _about_deployment(verbs: Any, verb: str, text: str) -> argparse.ArgumentPars
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it, and print what there is then."""
+    """Run a subcommand and print the result."""
     verb, name, as_json = arguments.verb or "list", arguments.name, arguments.json
     with server() as client:
         if verb == "list":

@@ -104,7 +104,6 @@ class Healing:
         self._server().drop_set_aside(self.name, _id(message))
 
     def __repr__(self) -> str:
-        """Name the deployment."""
         return f"<Healing of {self.name!r}>"
 
     def _repr_html_(self) -> str:
