@@ -1,4 +1,4 @@
-"""The addresses of this machine, and which of them may be used without an identity."""
+"""Network addresses of this machine, and the check of which addresses require TLS."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a worker says about itself: to the Dask scheduler, to the server, on screen."""
+"""The worker card: the description of a worker for the Dask scheduler, the server and the UI."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ CAPABILITIES: tuple[str, ...] = (
     "send-to-button",
     "tables",
 )
-"""What workers of this version can do that those of release 0.2.0 cannot.
+"""The features that workers of this version have and those of release 0.2.0 lack.
 
 A server accepts the workers of the previous release. So an addition to the protocol gets a name
 here, and the server checks `WorkerCard.can` before it relies on that addition.
@@ -50,30 +50,30 @@ here, and the server checks `WorkerCard.can` before it relies on that addition.
 
 @dataclass(frozen=True, slots=True)
 class WorkerCard:
-    """The card of a worker; it travels through the Dask scheduler's worker information.
+    """A worker's description, published in the Dask scheduler's worker information.
 
     Attributes:
-        name: Readable and unique in its cluster.
-        host: Host name or address where its flow host listens.
-        port: Port of the flow host.
-        pulse_port: Port where its pulse can be heard.
-        token: What a server must show to use the flow host. Whoever may read it may also send
-            tasks to the Dask worker, so it adds no one and keeps everybody else out.
-        labels: What it is and where it stands, as ``key: value``.
-        resources: Dask resources, amount by name.
-        version: Version of VGD.
-        protocol: What it and its server say to each other; see `PROTOCOL`.
-        pid: Process id on its machine.
-        embedded: Whether a server started it for itself.
-        secure: Whether it has an identity, and all its connections are TLS.
-        wires_address: Where it takes messages of other workers.
-        wires_key: Public key that they must know (CURVE, Z85).
-        home: Names the folder where it keeps its orders, the same after a reboot; empty without.
+        name: A readable name that is unique in its cluster.
+        host: The host name or address where its flow host listens.
+        port: The port of the flow host.
+        pulse_port: The port for its heartbeat.
+        token: Authenticates a server to the flow host. Anyone who can read it can already send
+            tasks to the Dask worker, so it grants no additional access.
+        labels: Its role and location, as ``key: value``.
+        resources: The amounts of its Dask resources, by name.
+        version: The VisualGridDev version.
+        protocol: The protocol version; see `PROTOCOL`.
+        pid: The process ID on its machine.
+        embedded: Whether it belongs to a server's built-in cluster.
+        secure: Whether it has an identity, and all its connections use TLS.
+        wires_address: The address where it receives messages from other workers.
+        wires_key: The public key for those connections (CURVE, Z85).
+        home: Identifies its data directory, and survives a reboot; empty if it has none.
         capabilities: Its `CAPABILITIES`.
-        reserved: Whether it runs only what asks for one of its labels.
-        uplink: Set by the server for a worker that has dialed in: the name of its pace. Its host
+        reserved: Whether it runs only work that requests one of its labels.
+        uplink: The name of its pace, set by the server for a worker that has dialed in. Its host
             and port then only identify its process, and Dask tasks do not reach it.
-        hostname: That of its machine; devices from one image share it.
+        hostname: The machine's host name, which devices from one image share.
         fingerprint: Identifies its hardware and identity folder, so it differs for a clone.
     """
 
@@ -100,7 +100,7 @@ class WorkerCard:
 
     @property
     def address(self) -> str:
-        """Where its flow host listens; the identity of the worker's process."""
+        """The flow host's address, which also identifies the worker process."""
         return f"{self.host}:{self.port}"
 
     @property
@@ -123,7 +123,7 @@ class WorkerCard:
         return {**asdict(self), "labels": dict(self.labels), "resources": dict(self.resources)}
 
     def to_text(self) -> str:
-        """Return the card as a JSON text, for the store."""
+        """Return the card as a JSON string, for the store."""
         return json.dumps(self.to_json())
 
     @classmethod
@@ -150,5 +150,5 @@ class WorkerCard:
 
 
 def describe_labels(labels: Mapping[str, str]) -> str:
-    """Return labels as ``key=value`` texts, for messages."""
+    """Format labels as ``key=value`` pairs, for messages."""
     return ", ".join(f"{key}={value}" for key, value in sorted(labels.items()))

@@ -1,4 +1,4 @@
-"""Import of Dask without its habit of setting up logging for the whole process."""
+"""Imports Dask without letting it configure logging for the whole process."""
 
 from __future__ import annotations
 
@@ -14,26 +14,23 @@ QUIET = {
         "admin": {"tick": {"interval": "500ms"}, "system-monitor": {"interval": "2s"}},
     }
 }
-"""Defaults for a worker that mostly waits: no sampling profiler, fewer looks at the clock. An idle
-worker takes 0.5 % of a core instead of 2.5 %; a user's own Dask configuration wins."""
+"""Defaults for a mostly idle worker: no sampling profiler, and slower ticks. An idle worker uses
+0.5 % of a core instead of 2.5 %. The user's own Dask configuration takes precedence."""
 
 
 def import_distributed(level: int = logging.ERROR) -> ModuleType:
-    """Return the module ``distributed``.
+    """Import and return ``distributed``.
 
-    By default its import silences tornado's log and adds handlers, which would change the
-    Jupyter server that we live in. An incremental configuration without content changes nothing.
-
-    Args:
-        level: Level of the logger ``distributed``; lost peers are ordinary for us, and we report
-            them ourselves.
+    By default its import silences Tornado's log and adds handlers, which would affect the Jupyter
+    server in this process. An empty incremental configuration prevents that. ``level`` is set on
+    the ``distributed`` logger, because lost peers are routine and are reported elsewhere.
     """
     import dask.config
 
     isolate_tls_errors()
     if not dask.config.get("logging", None):
         dask.config.set({"logging": {"version": 1, "incremental": True}})
-    with without_collector():  # of a large import nothing is garbage
+    with without_collector():  # a large import creates no garbage
         import distributed
 
     if QUIET not in dask.config.defaults:  # Dask keeps every update, and merges them all each time

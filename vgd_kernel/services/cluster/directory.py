@@ -1,4 +1,4 @@
-"""Which workers there are, as the Dask scheduler and other directories know them."""
+"""Worker discovery: polls the Dask scheduler, and merges the results of several directories."""
 
 from __future__ import annotations
 
@@ -22,22 +22,21 @@ OnCards = Callable[[list[WorkerCard]], None]
 
 
 class Directory(Protocol):
-    """Tells again and again which workers there are."""
+    """A source of the current list of workers."""
 
     async def run(self, on_cards: OnCards) -> None:
-        """Call with all cards, at once and whenever they may have changed, until cancelled."""
+        """Report all cards now and whenever they may have changed, until canceled."""
 
 
 class Sightings:
-    """Joins what several directories say."""
+    """Merges the cards of several directories into one callback."""
 
     def __init__(self, on_cards: OnCards) -> None:
-        """Hand the cards of all directories to one function."""
         self._on_cards = on_cards
         self._cards: list[list[WorkerCard]] = []
 
     def source(self) -> OnCards:
-        """Return what one more directory calls."""
+        """Return the callback for one more directory."""
         index = len(self._cards)
         self._cards.append([])
 
@@ -50,10 +49,10 @@ class Sightings:
 
 
 class DaskDirectory:
-    """Asks a Dask scheduler."""
+    """A `Directory` that polls a Dask scheduler."""
 
     def __init__(self, scheduler: str, *, every_s: float, identity: Identity | None = None) -> None:
-        """Ask the scheduler at an address, every so many seconds; by TLS with an identity."""
+        """Poll the scheduler every ``every_s`` seconds; over TLS if there is an identity."""
         self._scheduler = scheduler
         self._every_s = every_s
         self._identity = identity
@@ -66,7 +65,7 @@ class DaskDirectory:
         self._refusals.append((card, reason))
 
     async def run(self, on_cards: OnCards) -> None:
-        """See `Directory`. An unreachable scheduler changes nothing: links tell who is lost."""
+        """See `Directory`. An unreachable scheduler changes nothing: links detect lost workers."""
         distributed = await asyncio.to_thread(import_distributed)
         arguments = None
         if self._identity is not None:
@@ -121,7 +120,7 @@ async def _log_refusal(
 
 
 def dashboard_of(scheduler: str, identity: Mapping[str, Any]) -> str:
-    """Return where a scheduler's dashboard is, as Dask's own settings say; empty: it has none."""
+    """Return a scheduler's dashboard URL according to Dask's settings; empty if it has none."""
     port = identity.get("services", {}).get("dashboard")
     if not port:
         return ""
@@ -147,6 +146,6 @@ def read_cards(identity: Mapping[str, Any]) -> list[WorkerCard]:
 
 
 def unreserved(identity: Mapping[str, Any]) -> list[str]:
-    """Return the addresses of the workers that take work which asks for no labels."""
+    """Return the addresses of the workers that accept work without labels."""
     workers = identity.get("workers", {}).items()
     return [address for address, each in workers if not (each.get(CARD_KEY) or {}).get("reserved")]

@@ -1,4 +1,4 @@
-"""The Dask half of a worker: a `distributed.Worker` that is made again whenever it closes."""
+"""Keeps a worker process in a Dask cluster by recreating its `distributed.Worker` as needed."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ RETRY_S = 0.5
 """Pause between attempts to reach the scheduler."""
 
 JOIN_LIMIT_S = 10.0
-"""A scheduler that takes the connection but does not register the worker is tried anew."""
+"""Timeout for a scheduler that accepts the connection but does not register the worker."""
 
 logger = logging.getLogger(__name__)
 
 
 class Membership:
-    """Keeps the process a member of a Dask cluster; flows are not touched by what happens here.
+    """Keeps the process registered with a Dask scheduler, without affecting its flows.
 
     Attributes:
-        scheduler: Address of the scheduler that is joined now; empty until the mesh has found one.
+        scheduler: The current scheduler's address; empty until the mesh has found one.
     """
 
     def __init__(
@@ -48,15 +48,15 @@ class Membership:
         identity: Identity | None = None,
         port: int = 0,
     ) -> None:
-        """Prepare; `run` does the work.
+        """Configure the Dask worker; `run` starts it.
 
         Args:
-            scheduler: Address of the scheduler.
-            card: Gives the card that is handed to the scheduler.
+            scheduler: The scheduler's address.
+            card: Returns the card to publish to the scheduler.
             resources: Dask resources; ``cpu`` is also the number of task threads.
-            scratch: Folder for Dask's own files.
-            identity: Who we are, for a scheduler with TLS.
-            port: Where the Dask worker listens; 0 is any.
+            scratch: The folder for Dask's own files.
+            identity: This machine's identity, for a scheduler with TLS.
+            port: The Dask worker's port; 0 picks a free one.
         """
         self.scheduler = scheduler
         self._card = card
@@ -73,13 +73,13 @@ class Membership:
             return
         self.scheduler = scheduler
         if self._identity is not None and scheduler.startswith("tls://"):
-            with contextlib.suppress(OSError):  # after a reboot a door tells it again
+            with contextlib.suppress(OSError):  # the join endpoint reports it again after a reboot
                 write_private(self._identity.folder / "scheduler", scheduler.encode())
         if self._worker is not None:
             asyncio.get_running_loop().create_task(self._worker.close(reason="vgd-moved"))
 
     async def run(self) -> None:
-        """Join, and join again, until cancelled."""
+        """Join the scheduler, and rejoin after each disconnect, until canceled."""
         distributed = await asyncio.to_thread(import_distributed)
         while True:
             security = self._security()
@@ -117,11 +117,11 @@ class Membership:
         return dask_security(self._identity)
 
     async def _welcome(self, security: Any) -> bool:
-        """Tell whether the scheduler and we believe each other; Dask would not say why not."""
+        """Check that both sides accept each other's certificate; Dask would not log the cause."""
         if self._identity is None:
             return True
         reason = self._own_problem() or await self._refusal_of(security)
-        if reason not in ("", self._refusal):  # it is tried again and again
+        if reason not in ("", self._refusal):  # log it once, not on every retry
             logger.warning("Not joining the scheduler %s: %s", self.scheduler, reason)
         self._refusal = reason
         return not reason

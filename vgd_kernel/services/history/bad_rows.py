@@ -13,7 +13,7 @@ _QUOTED = re.compile(r"""(?<!\w)(?:'([^'\n]{1,200})'|"([^"\n]{1,200})")""")
 
 
 def quoted_rows(text: str, payload: Any) -> BadRows | None:
-    """Return the rows with a cell that equals a quoted part of an error's text, if there are any.
+    """Return the rows with a cell that an error message quotes, for errors that carry no rows.
 
     Python, pandas and databases all quote the value that they refuse, as in "could not convert
     string to float: 'n/a'".
@@ -44,7 +44,7 @@ def quoted_rows(text: str, payload: Any) -> BadRows | None:
 
 
 def with_rows(sample: Any, rows: Any) -> Any:
-    """Return the beginning of a table, followed by those of some rows that it lacks."""
+    """Return a table sample, followed by those of the given rows that it does not contain."""
     import pandas
 
     if isinstance(sample, list):

@@ -1,4 +1,4 @@
-"""What the run history needs to know about the nodes of a flow and their wires."""
+"""The flow graph as run history sees it: wires, side effects and inputs of each node."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _MAX_FILES = 200
 
 
 def storable(entries: Iterable[Mapping[str, Any]], registry: Registry) -> list[dict[str, Any]]:
-    """Return the entries of a flow as a history keeps them: without pins and secrets."""
+    """Return a flow's entries as they are stored in a history: without pins and secrets."""
     cleaned = [without_secrets(without_pin(entry), registry) for entry in entries]
     return list(json.loads(json.dumps(cleaned, default=repr)))
 
@@ -40,7 +40,6 @@ class Graph:
     """
 
     def __init__(self, entries: Iterable[Mapping[str, Any]], registry: Registry) -> None:
-        """Expand a flow."""
         self._flow = flow = expand(entries)
         self._registry = registry
         self._configs: dict[str, Node | None] = {}
@@ -61,11 +60,11 @@ class Graph:
         return str(entry.get("name") or entry.get("type") or id)
 
     def upstream(self, ids: Iterable[str]) -> list[str]:
-        """Return nodes and all that lead to them, the nearest first."""
+        """Return the given nodes and all nodes upstream of them, nearest first."""
         return _reach(ids, {id: [s for s, _ in wires] for id, wires in self.incoming.items()})
 
     def downstream(self, ids: Iterable[str]) -> list[str]:
-        """Return nodes and all that they lead to, the nearest first."""
+        """Return the given nodes and all nodes downstream of them, nearest first."""
         return _reach(ids, self._outgoing)
 
     def kind(self, id: str) -> type[Node] | None:
@@ -153,7 +152,7 @@ class Graph:
         return stamps
 
     def behavior(self, id: str) -> Any:
-        """Return what decides a node's results: its fields, config nodes and variables."""
+        """Return everything that determines a node's results: fields, config nodes, variables."""
         entry, config = self.nodes[id], self.config(id)
         fields = {key: value for key, value in entry.items() if key not in _COSMETIC}
         used = [entry.get(key) for key, *_ in config_references(type(config))] if config else []
@@ -164,7 +163,7 @@ class Graph:
         return fields, configs, _mentioned(self._variables(entry), [settings, configs])
 
     def _variables(self, entry: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-        """Return the environment variables of all that a node is in, and the global ones."""
+        """Return the environment variables of a node's enclosing scopes, including global ones."""
         scopes = [each for each in self.nodes.values() if each["type"] == "global-config"]
         variables: list[Mapping[str, Any]] = []
         members, container = [entry], self._flow.containers.get(str(entry.get("z")))

@@ -54,7 +54,7 @@ _HOLDING = frozenset({"delay", "trigger"})
 
 @dataclass(frozen=True, slots=True)
 class RunState:
-    """What a run knows about its nodes at one moment; see the methods of `Run`."""
+    """A snapshot of the counters and statuses of a run's nodes; see the methods of `Run`."""
 
     counters: Mapping[str, NodeCounters] = field(default_factory=dict)
     statuses: Mapping[str, StatusChanged] = field(default_factory=dict)
@@ -70,10 +70,10 @@ class RunState:
 
 
 class Indexer:
-    """Describes one record, again and again while it grows; each message is encoded once."""
+    """Indexes one record repeatedly while it grows, encoding each message only once."""
 
     def __init__(self, record: RunRecord, graph: Graph, save: Callable[[str, bytes], None]) -> None:
-        """Take the record, its flow, and what stores a value under a name."""
+        """``save`` stores a value under a name."""
         self._record = record
         self._graph = graph
         self._save = save
@@ -179,7 +179,7 @@ class Indexer:
     def _add_whole_sides(
         self, nodes: Mapping[str, Json], records: Mapping[str, NodeRecord], broken: list[str]
     ) -> None:
-        """Store whole what a retry needs, and then what debugging pins, as far as there is room."""
+        """Store complete messages for a retry, and then for debugging pins, while space lasts."""
         self._room = self._record.max_bytes
         for id in self._graph.downstream(broken):
             if id not in nodes or id not in records:
@@ -326,13 +326,13 @@ def _line(payload: Any) -> str:
 
 
 def _was_only_planned(record: NodeRecord) -> bool:
-    """Tell whether all that a node has sent are steps of queries that did not finish."""
+    """Return whether a node sent only steps of deferred queries that never finished."""
     sent = [each.content[0].get("payload") for side in record.outputs.values() for each in side]
     return bool(sent) and all(isinstance(each, Deferred) and not each.has_run for each in sent)
 
 
 def _failed_samples(record: NodeRecord) -> list[Sample]:
-    """Return the messages whose errors nobody caught."""
+    """Return the messages of uncaught errors."""
     failures = [f for f in record.failures if f.sample is not None and not f.is_caught]
     return [failure.sample for failure in failures if failure.sample is not None]
 

@@ -40,7 +40,7 @@ class RetryError(FlowError):
 
 @dataclass(frozen=True, slots=True)
 class Replay:
-    """A stored message that a node gets again: the value that has it, and its position there."""
+    """A stored message to redeliver to a node, identified by its value and position."""
 
     time_s: float
     node: str
@@ -51,16 +51,16 @@ class Replay:
 
 @dataclass(slots=True)
 class RetryPlan:
-    """How a run continues.
+    """The plan for continuing a failed run.
 
     Attributes:
-        starts: The nodes at which it begins.
+        starts: The nodes at which the retry begins.
         nodes: All nodes that may run.
-        repeated: Those of them that had finished.
-        resumed: Those of them that go on with the state that they had.
+        repeated: Those that had already finished.
+        resumed: Those that continue with their saved state.
         replays: The stored messages to deliver.
         is_partial: A node gets only some of its messages again.
-        note: What it does, for people.
+        note: A description for the user.
     """
 
     starts: list[str]
@@ -73,11 +73,7 @@ class RetryPlan:
 
 
 class Retry:
-    """The continuation of one stored run.
-
-    Attributes:
-        plan: What it does.
-    """
+    """Plans and starts the continuation of one stored run."""
 
     def __init__(
         self, stored: StoredRun, document: FlowDocument, registry: Registry, folder: Path
@@ -183,7 +179,7 @@ class Retry:
         return sorted(self._old.incoming.get(id, ())) != sorted(self._new.incoming[id])
 
     def _changes(self) -> dict[str, str]:
-        """Return the nodes that would now do something else, but for those that run anyway."""
+        """Return the nodes that would now behave differently, except those that run anyway."""
         changes, later = {}, set(self._new.downstream(self._broken))
         for id in (
             id for id in self._new.nodes if id not in later and self._new.affects_results(id)
@@ -301,7 +297,7 @@ class Retry:
         self._add(plan, id, side, skipped=())
 
     def _replay_all(self, plan: RetryPlan, id: str, *, regenerated: set[str]) -> None:
-        """Add all input of a node but that which nodes before it will send again."""
+        """Replay all input of a node, except messages that upstream nodes will send again."""
         node = self._stored.nodes.get(id)
         wires = self._new.incoming[id]
         needed = [(sender, port) for sender, port in wires if sender not in regenerated]
@@ -321,7 +317,7 @@ class Retry:
                 self._add(plan, id, self._sent(sender, port) or outputs[port], (), sender=sender)
 
     def _sent(self, sender: str, port: int) -> Json | None:
-        """Return a whole side with what left an output, if any node has kept one."""
+        """Return a complete side with an output's messages, if any node recorded one."""
         outputs = self._stored.nodes.get(sender, {}).get("outputs", ())
         if port >= len(outputs):
             return None

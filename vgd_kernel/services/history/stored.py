@@ -1,4 +1,4 @@
-"""Reads a stored run. Everything here blocks."""
+"""Reads the stored history of a run. All functions here do blocking I/O."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _PRIVATE = ("input", "outputs", "failed", "display", "files", "handled", "uncaug
 
 
 class StoredRun:
-    """One run of a flow, or one message's way through a deployment.
+    """One stored run of a flow, or one message's path through a deployment.
 
     Attributes:
         index: See `indexing`; it also has the ``flow``.
@@ -41,7 +41,7 @@ class StoredRun:
     """
 
     def __init__(self, index: Json, read: Callable[[str], bytes]) -> None:
-        """Take the index, and what returns the content of a value by its name."""
+        """``read`` returns the content of a value by name."""
         if index.get("format") != FORMAT or not isinstance(index.get("nodes"), dict):
             raise HistoryError("This history is damaged, or was written by a newer version.")
         self.index = index
@@ -129,13 +129,13 @@ class StoredRun:
         return self._read(name)
 
     def value(self, name: str) -> list[Message]:
-        """Return the messages of a value; nobody may change them."""
+        """Return the messages of a value, which must not be modified."""
         if name and name not in self._values:
             self._values[name] = unpack(self.content(name))
         return self._values.get(name, [])
 
     def messages(self, side: Mapping[str, Any]) -> list[tuple[Json, Message]]:
-        """Return the facts and the content of each message that was kept of a side."""
+        """Return the metadata and content of each stored message of a side."""
         return list(zip(side["messages"], self.value(side["value"]), strict=False))
 
     def inputs(self, id: str) -> list[tuple[Json, Message]]:
@@ -212,7 +212,7 @@ class _EngineNodes:
 
 
 def is_whole(side: Mapping[str, Any]) -> bool:
-    """Tell whether all messages of a side were kept, and each one whole."""
+    """Return whether all messages of a side were stored, each in full."""
     return not why_not_whole(side)
 
 

@@ -1,4 +1,4 @@
-"""Messages as the stored values of a run history, and back."""
+"""Serializes and deserializes the messages of a run history."""
 
 from __future__ import annotations
 
@@ -132,7 +132,7 @@ def unpack(content: bytes) -> list[Message]:
 
 
 def digest_of(payload: Any) -> str:
-    """Return a text that is equal for equal payloads; empty if there is none."""
+    """Return a hash that is equal for equal payloads; empty if the payload cannot be hashed."""
     try:
         if _is_frame(payload):
             import pandas

@@ -1,4 +1,4 @@
-"""Keeps the history of a flow in the folder of a job's run, while the flow runs.
+"""Writes the history of a flow to the folder of a job's run, while the flow runs.
 
 Each flow that the run starts gets a folder ``.history/NUMBER``. A thread rewrites its index about
 once a second, so a process that is killed leaves a history too.

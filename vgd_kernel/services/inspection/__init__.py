@@ -1,6 +1,7 @@
-"""What a canvas asks of a flow: the same questions in a notebook kernel and on a worker.
+"""Inspection of a flow by a canvas: the same requests in a notebook kernel and on a worker.
 
-`retention` keeps what each node received and sent, and `node_data` answers the data panel from it.
+A request is called a *question* (`questions`), and `inspection` assembles those of one flow.
+`retention` holds what each node received and sent, and `node_data` serves the data panel from it.
 """
 
 from vgd_kernel.services.inspection.choices import choice_questions

@@ -1,4 +1,4 @@
-"""Keeps what a node sends from going on, for as long as a trial takes."""
+"""Runs a trial of one node while blocking its output."""
 
 from __future__ import annotations
 
@@ -10,17 +10,11 @@ from vgd_kernel.model.hooks import SendEvent
 LABEL = "vgd-barrier"
 
 LONGEST_S = 10.0
-"""A trial that is not over by then lets messages pass again: the flow must not stay cut."""
+"""After this time a trial stops blocking messages, so the flow is never left disconnected."""
 
 
 async def try_node(run: Run, node: str, act: Callable[[], None]) -> None:
-    """Do something with a run, and hold back what a node sends until the run is idle again.
-
-    Args:
-        run: The run.
-        node: Id of the node.
-        act: Sends messages; called once.
-    """
+    """Call ``act``, which sends messages, and discard a node's output until the run is idle."""
     name = f"onSend.{LABEL}-{node}"
     if run.hooks.has(name):
         act()

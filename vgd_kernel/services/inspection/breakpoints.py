@@ -1,4 +1,4 @@
-"""Breakpoints as a person sets them: they outlive a run, and are set again in the next one."""
+"""The user's breakpoints, which outlive a run and are restored in the next one."""
 
 from __future__ import annotations
 
@@ -22,16 +22,7 @@ MOST_SHOWN = 50
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """A breakpoint that a person set.
-
-    Attributes:
-        node: Id of the node before which messages are held.
-        source: Id of the node at the start of a wire; empty for the input of the node.
-        port: Number of the output at the start of the wire.
-        condition: Expression over ``msg``; empty: always.
-        language: Of the condition.
-        pause_all: The whole run stands still on a hit.
-    """
+    """A breakpoint that the user set; the attributes are those of the engine's `Breakpoint`."""
 
     node: str
     source: str = ""
@@ -42,20 +33,15 @@ class Wanted:
 
     @property
     def place(self) -> Place:
-        """Where it is; one place has one breakpoint of a person."""
+        """The location, which has at most one user breakpoint."""
         return (self.source, self.port, self.node)
 
 
 class Breakpoints:
-    """The breakpoints of a flow, in whichever run it has. All calls on the run's loop."""
+    """The breakpoints of a flow across its runs. Use it only on the run's loop."""
 
     def __init__(self, run: Callable[[], Run | None], values: KeptValues) -> None:
-        """Start without breakpoints.
-
-        Args:
-            run: Returns the run, None when there is none.
-            values: Keeps held messages that are shown in part.
-        """
+        """``run`` returns the current run or None; ``values`` caches previewed messages."""
         self._run = run
         self._values = values
         self._wanted: dict[Place, Wanted] = {}
@@ -64,7 +50,7 @@ class Breakpoints:
         self._changes = 0
 
     def prepare(self, run: Run) -> None:
-        """Set all in a new run, before its nodes start; those whose node is gone stay away."""
+        """Restore the breakpoints before a new run's nodes start, skipping missing nodes."""
         self._set.clear()
         self._refs.clear()
         for wanted in self._wanted.values():
@@ -72,7 +58,7 @@ class Breakpoints:
 
     @property
     def version(self) -> tuple[int, int]:
-        """Something else whenever the state is another one."""
+        """A value that changes whenever the state does."""
         run = self._run()
         return (self._changes, run.debugger.changes if run is not None else -1)
 
@@ -91,7 +77,7 @@ class Breakpoints:
         }
 
     def state(self) -> dict[str, Any]:
-        """Return what is set and held, as JSON."""
+        """Return the breakpoints and held messages as JSON."""
         run = self._run()
         points = [
             {**asdict(wanted), "set": place in self._set} for place, wanted in self._wanted.items()
@@ -113,7 +99,7 @@ class Breakpoints:
         }
 
     def set(self, node: str, **choices: Any) -> dict[str, Any]:
-        """Set a breakpoint, in place of another one there; see `Wanted` for the choices.
+        """Set or replace the breakpoint at a location; see `BreakpointSpec` for the options.
 
         Raises:
             ExpressionError: The condition does not parse.
@@ -125,12 +111,12 @@ class Breakpoints:
         run = self._run()
         if run is not None:
             self._begin(run, wanted)
-            if replaced is not None:  # after the new one came, so that what is held stays so
+            if replaced is not None:  # add first, so that held messages stay held
                 run.debugger.remove(replaced)
         return self._changed()
 
     def unset(self, node: str, source: str = "", port: int = 0) -> dict[str, Any]:
-        """Remove the breakpoint of a place, also one of Python code; what it holds goes on."""
+        """Remove all breakpoints at a location, even those set from Python; release messages."""
         place = (source, port, node)
         self._wanted.pop(place, None)
         self._forget(place)
@@ -141,7 +127,7 @@ class Breakpoints:
         return self._changed()
 
     def clear(self) -> dict[str, Any]:
-        """Remove all breakpoints, let everything go on."""
+        """Remove all breakpoints and resume the run."""
         self._wanted.clear()
         self._set.clear()
         run = self._run()

@@ -30,14 +30,10 @@ def choice_questions(
     with_secrets: Callable[[Iterable[Entry]], list[Entry]],
     services: Callable[[], Mapping[type, Any]],
 ) -> Mapping[str, Ask]:
-    """Return the question ``editor.choices``.
+    """Return the question ``editor.choices``, which lists a field's options (`Node.choices`).
 
-    It uses saved secrets at addresses that the asker names, so it is for those who may run flows.
-
-    Args:
-        registry: The node types.
-        with_secrets: Gives entries the secrets that are saved for them.
-        services: Returns the services of runs.
+    It sends saved secrets to addresses that the caller specifies, so it requires permission to run
+    flows. ``with_secrets`` adds the saved secrets to entries.
     """
 
     def load(entry: Entry) -> Node:

@@ -1,4 +1,4 @@
-"""Questions about the context stores of a run: what is in them; set and delete values."""
+"""The ``context.*`` questions, which list, read, set and delete a run's context values."""
 
 from __future__ import annotations
 
@@ -17,12 +17,7 @@ MOST_KEYS = 500
 
 
 def context_questions(run: Callable[[], Run], values: KeptValues) -> Mapping[str, Ask]:
-    """Return the questions about contexts.
-
-    Args:
-        run: Returns the run; raises a `FlowError` when there is none.
-        values: Keeps what is shown in part.
-    """
+    """Return the questions about contexts; ``run`` raises `FlowError` if nothing is running."""
 
     def listed() -> dict[str, Any]:
         """Return the stores and, of each, the scopes with values: id and number of keys.

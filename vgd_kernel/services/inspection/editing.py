@@ -1,7 +1,7 @@
-"""Questions of the editor that need no run: pictures, scripts, secrets to keep.
+"""The ``editor.*`` questions, which need no run: exports, field choices and saving secrets.
 
-The same in a notebook kernel and on the server, which answers them at ``/editor/NAME``. There is
-no question that shows a secret.
+They are the same in a notebook kernel and on the server, which answers them at ``/editor/NAME``. No
+question reveals a secret.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from vgd_kernel.services.inspection.questions import Ask
 
 
 class KeepsSecrets(Protocol):
-    """Keeps secrets by node id."""
+    """Stores secrets by node ID."""
 
     def set(self, node: str, values: Mapping[str, str]) -> None:
-        """Keep secrets of a node; an empty text removes one."""
+        """Store a node's secrets; an empty string removes one."""
 
     def copy(self, nodes: Mapping[str, str]) -> dict[str, list[str]]:
         """Give copies of nodes the secrets of their originals; return the names that they have."""
@@ -46,7 +46,7 @@ def editor_questions(registry: Registry, secrets: KeepsSecrets) -> Mapping[str, 
     """Return the questions of an editor."""
 
     async def keep_secrets(node: str, type: str, values: Any) -> None:
-        """Keep secrets of a node; an empty text removes one."""
+        """Store a node's secrets; an empty string removes one."""
         if not isinstance(values, dict) or not all(isinstance(v, str) for v in values.values()):
             raise FlowError(
                 f"The secrets of {type} {node!r} must be an object with string values. Nothing "

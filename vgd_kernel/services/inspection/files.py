@@ -31,10 +31,10 @@ _MAX_OPEN_UPLOADS = 8
 
 
 class FlowFiles:
-    """Answers for one flow."""
+    """Answers the ``files.*`` questions for one flow."""
 
     def __init__(self, services: Callable[[], Mapping[type, Any]]) -> None:
-        """Take what returns the services of a run, which say where relative paths start."""
+        """``services`` returns the run's services, which define the base of relative paths."""
         self._services = services
         self._uploads: dict[str, IO[bytes]] = {}
 

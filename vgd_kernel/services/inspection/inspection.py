@@ -1,4 +1,4 @@
-"""A flow as a canvas sees it, run after run: live frames, and answers to questions."""
+"""`Inspection`: the live frames and questions through which a canvas sees a flow's runs."""
 
 from __future__ import annotations
 
@@ -30,24 +30,24 @@ from vgd_kernel.services.inspection.values import value_questions
 
 
 class Inspection:
-    """What is looked at of one flow. All calls on the loop of its runs.
+    """The inspection state of one flow across its runs. Use it only on their loop.
 
     A feature adds questions with ``attach(inspection)`` in its ``questions.py``.
 
     Attributes:
-        run: The run, None when there is none.
-        values: What was shown in part; of earlier runs, too.
-        breakpoints: Where messages are held.
-        recordings: What is or was recorded.
-        retention: The last inputs and outputs of its nodes.
-        data: Answers questions about these.
-        steps: What its steps worked on last, for a run that goes on from the middle.
-        revision: Returns the number of the deployment's revision that runs; 0 elsewhere.
-        questions: What may be asked.
+        run: The current run, or None.
+        values: The values that were previewed, including those of earlier runs.
+        breakpoints: The user's breakpoints.
+        recordings: The current or last recording.
+        retention: The last inputs and outputs of the nodes.
+        data: Answers questions about the retained data.
+        steps: The last inputs of workflow steps, for a run that starts in the middle.
+        revision: Returns the number of the running revision; 0 outside a deployment.
+        questions: All supported questions.
     """
 
     def __init__(self, ref_offset: int = 0) -> None:
-        """Look at a flow that does not run yet; its values are numbered after ``ref_offset``."""
+        """Previewed values are numbered after ``ref_offset``."""
         self.run: Run | None = None
         self.steps = StepMemory()
         self.revision: Callable[[], int] = int
@@ -87,13 +87,13 @@ class Inspection:
         self._preparers.append(prepare)
 
     def prepare(self, run: Run) -> None:
-        """Look at a run; to be called before its nodes start (`RunOptions.prepare`)."""
+        """Attach to a run before its nodes start (`RunOptions.prepare`)."""
         self.run = run
         for prepare in self._preparers:
             prepare(run)
 
     def end(self, run: Run) -> None:
-        """Look no more at a run that is about to stop; what was recorded stays."""
+        """Detach from a run that is about to stop; recorded data remains."""
         if self.run is run:
             self.recordings.stop()
             self.retention.end()
@@ -110,7 +110,7 @@ class Inspection:
         return self.run
 
     def frames(self) -> LiveFrames:
-        """Return what makes live frames, until it is closed."""
+        """Return a producer of live frames, which the caller must close."""
         told: Any = None
 
         def more(whole: bool) -> dict[str, Any]:

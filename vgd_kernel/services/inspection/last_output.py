@@ -12,7 +12,7 @@ from vgd_kernel.services.pins import check_value_size
 
 
 def last_batches(data: NodeData) -> list[list[Message]] | None:
-    """Return, for each output, the last message and those that came of the same input.
+    """Return each output's last message, with the others that came from the same input.
 
     Messages belong together when they share a ``_msgid``, or a sequence (``parts.id``) that the
     node began itself.

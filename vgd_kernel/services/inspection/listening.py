@@ -20,11 +20,7 @@ _LOOK_S = 0.1
 
 
 def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
-    """Return the question ``run.http``.
-
-    Args:
-        run: Returns the run; raises a `FlowError` when there is none.
-    """
+    """Return the question ``run.http``, which reports where a run serves its dashboards."""
 
     async def http(node: str = "") -> dict[str, Any]:
         """Return ``machine``, ``host``, ``port`` and ``root``; a node chooses its partition."""
@@ -50,7 +46,7 @@ def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
 
 
 def _raise_known_cause(faults: Sequence[Fault], node: str, *, has_port: bool) -> None:
-    """Raise the fault of the node; without a port also of another, once none is starting."""
+    """Raise the node's fault, or any other if there is no port and no node is still starting."""
     failed = failures(faults)
     for fault in failed:
         if fault.node == node and fault.kind != "interrupted":

@@ -1,4 +1,4 @@
-"""What a node received and sent, and the ``data.*`` questions that the data panel asks about it.
+"""The inputs and outputs of a node, and the data panel's ``data.*`` questions about them.
 
 A `DataSource` returns the `NodeData` of a node: a live run is one source (`retention`), a stored
 run is another. `DataQuestions` answers from any of them and keeps no state that a client depends
@@ -39,7 +39,7 @@ from vgd_kernel.services.inspection.table_view import DeferredView, TableView, i
 
 @dataclass(frozen=True, slots=True)
 class RetainedMessage:
-    """A copy of a message as it was sent. Nobody may change it.
+    """A copy of a message as it was sent, which must not be modified.
 
     Attributes:
         msg: The copy.
@@ -97,7 +97,7 @@ class NodeError:
 
 @dataclass(frozen=True, slots=True)
 class NodeData:
-    """What one node did in a run.
+    """The inputs, outputs and errors of one node in a run.
 
     Attributes:
         inputs: One item for each wire over which something arrived.
@@ -117,7 +117,7 @@ class NodeData:
 
 
 class DataSource(Protocol):
-    """Knows what the nodes of a run did."""
+    """Provides the `NodeData` of a run's nodes."""
 
     def node_data(self, node: str, /) -> NodeData | None:
         """Return the data of a node, or None if it did not run.
@@ -272,7 +272,7 @@ def _place(side: str, port: PortData) -> str:
 
 
 def _ref(place: str, message: RetainedMessage) -> str:
-    """Return the name of a message; its time tells it from that of another run."""
+    """Return a message's reference; the timestamp distinguishes it from those of other runs."""
     return f"{place}/{message.number}/{message.time_s!r}"
 
 

@@ -63,7 +63,7 @@ def peek_questions(retention: Retention, values: KeptValues) -> Mapping[str, Ask
         }
 
     def close(node: str) -> None:
-        """Do nothing: retention ends by itself."""
+        """Do nothing, because retention expires automatically."""
 
     return {"peek.pin": ReadOnly(pin), "peek.read": ReadOnly(read), "peek.close": close}
 

@@ -1,9 +1,8 @@
-"""Questions with answers, beside the frames that a run tells without being asked.
+"""Questions: the request and response protocol between a canvas and a run.
 
-A question travels as ``{"kind": "ask", "id": TEXT, "question": NAME, "args": {...}}`` and is
-answered by ``{"kind": "answer", "id": TEXT, "value": JSON}``, with ``"error": {"reason",
-"message"}`` in place of the value when it is refused. Each subject brings a table of its
-questions; names are ``subject.verb``.
+A request is ``{"kind": "ask", "id": TEXT, "question": NAME, "args": {...}}``. The response is
+``{"kind": "answer", "id": TEXT, "value": JSON}``, with ``"error": {"reason", "message"}`` instead
+of the value on failure. Each subject provides a table of questions named ``subject.verb``.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ Ask = Callable[..., Any]
 
 
 class ReadOnly(partial[Any]):
-    """Wraps a question that changes nothing: who may only view a deployment may ask it."""
+    """Marks a question as read-only, so that users with view access may ask it."""
 
 
 class Questions:
@@ -32,19 +31,14 @@ class Questions:
     def __init__(
         self, *tables: Mapping[str, Ask], further: Callable[[], Questions] | None = None
     ) -> None:
-        """Join tables.
-
-        Args:
-            tables: See `add`.
-            further: Returns who is asked what stands in no table; may raise a `VgdError`.
-        """
+        """Merge tables; ``further`` returns a fallback for unknown names, or raises `VgdError`."""
         self._table: dict[str, Ask] = {}
         self._further = further
         for table in tables:
             self.add(table)
 
     def add(self, table: Mapping[str, Ask]) -> None:
-        """Add questions; one of a known name takes the place of the other."""
+        """Add questions, replacing any with the same name."""
         self._table.update(table)
 
     def read_only(self) -> frozenset[str]:
@@ -76,7 +70,7 @@ class Questions:
         return await answer if inspect.isawaitable(answer) else answer
 
     async def frame(self, frame: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the frame that answers a frame; an error is an answer, too."""
+        """Return the response frame for a request frame; errors become responses too."""
         answer = {"kind": "answer", "id": frame.get("id")}
         try:
             question, args = str(frame.get("question", "")), frame.get("args")

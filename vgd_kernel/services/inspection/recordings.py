@@ -1,4 +1,4 @@
-"""Questions about a recording: begin, end, go through it step by step, make a test case of it."""
+"""The ``record.*`` questions: start, stop and step through a recording, or make it a test."""
 
 from __future__ import annotations
 
@@ -19,15 +19,10 @@ LIMIT = 10_000
 
 
 class Recordings:
-    """The recording of a flow: one at a time, made or loaded. All calls on the run's loop."""
+    """A flow's current recording, captured or loaded. Use it only on the run's loop."""
 
     def __init__(self, run: Callable[[], Run | None], values: KeptValues) -> None:
-        """Start with nothing recorded.
-
-        Args:
-            run: Returns the run, None when there is none.
-            values: Keeps what is shown in part.
-        """
+        """``run`` returns the current run or None; ``values`` caches previewed messages."""
         self._run = run
         self._values = values
         self._recorder: Recorder | None = None
@@ -37,7 +32,7 @@ class Recordings:
 
     @property
     def recording(self) -> Recording:
-        """What was recorded last, or so far."""
+        """The recording in progress, or else the last one."""
         return self._recording if self._recorder is None else self._recorder.recording
 
     @property
@@ -46,7 +41,7 @@ class Recordings:
         return self._recorder is not None or self._armed > 0
 
     def prepare(self, run: Run) -> None:
-        """Record a new run from its start when that is wanted."""
+        """Record a new run from its start, if that was requested."""
         if self._recorder is not None:
             self.stop()
         if self._armed:
@@ -62,14 +57,14 @@ class Recordings:
         return self.state()
 
     def stop(self) -> dict[str, Any]:
-        """Record no more; harmless when nothing is recorded."""
+        """Stop recording, if a recording is in progress."""
         recorder, self._recorder, self._armed = self._recorder, None, 0
         if recorder is not None:
             self._recording = recorder.stop()
         return self.state()
 
     def show(self, recording: Recording) -> dict[str, Any]:
-        """Take another recording in place of the one that there is."""
+        """Replace the current recording."""
         self.stop()
         self._recording = recording
         return self.state()
@@ -153,10 +148,10 @@ class Recordings:
         return json.dumps(self.recording.to_json(), ensure_ascii=False)
 
     def load(self, text: str) -> dict[str, Any]:
-        """Take the recording of a file.
+        """Load a recording from a file's content.
 
         Raises:
-            FlowSyntaxError: It is none.
+            FlowSyntaxError: The content is not a recording.
         """
         try:
             raw = json.loads(text)

@@ -1,4 +1,4 @@
-"""Questions about a run: its metrics, what its nodes answer and ask, and its traces.
+"""Questions about a live run: metrics, node endpoints, approvals, traces and its HTTP address.
 
 Each function takes ``run``, which returns the run, or raises a `FlowError` when there is none.
 """
@@ -18,7 +18,7 @@ FOLLOW_S = 30.0
 """A canvas asks again while it waits, so tracing ends by itself when the canvas is closed."""
 
 MOST_SPANS = 500
-"""Of one trace and copy; a message that is split or runs in a loop has no end of them."""
+"""Per trace and replica; a message that is split or loops can have any number of spans."""
 
 
 def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
@@ -31,7 +31,7 @@ def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         return {id: found.to_json() for id, found in run().metrics(ids).items()}
 
     def seen(node: str) -> Any:
-        """Return a preview of a message that came to a node lately; None when none was seen."""
+        """Return a preview of a message that a node received recently, or None."""
         return run().seen_by(node)
 
     return {"run.metrics": ReadOnly(metrics), "run.seen": ReadOnly(seen)}
@@ -46,32 +46,31 @@ def offer_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         return run().commons.offered(node, name)
 
     async def do(node: str, name: str, args: Mapping[str, Any] | None = None) -> Any:
-        """Return what a node answers."""
+        """Call a node's endpoint."""
         offer = offered(node, name)
         return await Questions({name: offer.answer}).answer(name, args or {})
 
     async def read(node: str, name: str, args: Mapping[str, Any] | None = None) -> Any:
-        """Return what a node answers, if that changes nothing."""
+        """Call a node's endpoint if it is read-only."""
         if not offered(node, name).reads:
             raise FlowError(f'{name!r} of node "{node}" is not read-only. Call it with node.do.')
         return await do(node, name, args)
 
     def cancel(msgid: str) -> bool:
-        """Give up a message that nodes work on; tell whether any did."""
+        """Cancel the processing of a message; return whether any node was processing it."""
         return run().commons.cancel(msgid)
 
     return {"node.do": do, "node.read": ReadOnly(read), "run.cancel": cancel}
 
 
 def people_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
-    """Return what lists and answers the open questions of all nodes; see ``ctx.people``."""
+    """Return the requests that list and answer the nodes' questions to users (``ctx.people``)."""
 
     def questions() -> list[dict[str, Any]]:
         """Return the open questions, oldest first."""
         return [question.to_json() for question in run().commons.open_questions()]
 
     async def answer(id: str, answer: Any) -> None:
-        """Answer one."""
         await run().commons.answer_question(id, answer)
 
     return {"person.questions": ReadOnly(questions), "person.answer": answer}

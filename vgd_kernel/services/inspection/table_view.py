@@ -1,4 +1,4 @@
-"""A table as the data panel's grid reads it: a window of rows, sorted and searched, and statistics.
+"""Table views for the data panel's grid: windows of rows, sorting, search and statistics.
 
 Cells travel as text, because JSON would round big integers and decimals and drop time zones. A
 missing value is a list with its name, such as ``["NaN"]``, so it differs from the text "NaN".
@@ -98,7 +98,7 @@ class TableView:
     """Reads a value for which `is_table` holds. The methods are slow: call them in a thread."""
 
     def __init__(self, table: Any) -> None:
-        """Take a table that nobody changes."""
+        """The table must not be modified."""
         self._table = table
 
     @property
@@ -156,7 +156,6 @@ class DeferredView(TableView):
     """Reads a table that was never computed; only sorting and searching need all of it."""
 
     def __init__(self, table: Deferred) -> None:
-        """Take the table."""
         self._deferred = table
 
     def describe(self) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""Questions about values that a canvas shows in part."""
+"""The ``value.*`` questions, which expand, copy and render values that a canvas previews."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ from vgd_kernel.model.serialise import MARK, to_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 LONGEST_TEXT = 200_000
-"""Characters of one text that are handed out at once."""
+"""The maximum number of characters of a string in one response."""
 
 LARGEST_BYTES = 8 * 1024 * 1024
-"""Pictures and copies that are larger stay in the process."""
+"""The maximum size of an image or a copied value."""
 
 _PLOTLY = "application/vnd.plotly.v1+json"
 
 
 def value_questions(values: KeptValues) -> Mapping[str, Ask]:
-    """Return the questions about kept values."""
+    """Return the questions about cached values."""
 
     def get(ref: int, path: Path = (), start: int = 0, count: int = 100) -> Any:
         return page(values.find(ref, path), start, count)

@@ -10,7 +10,7 @@ from pydantic import BaseModel, ConfigDict, Field, field_validator
 from vgd_kernel.model.hosts import is_loopback
 
 USUAL_PORT = 8791
-"""Where a member listens unless it is told otherwise; gossip takes the port after it."""
+"""The default port of a member; gossip uses the next port."""
 
 Pace = Literal["lan", "large", "wan"]
 
@@ -65,14 +65,14 @@ def split_address(address: str) -> tuple[str, int]:
 
 
 def join_address(host: str, port: int) -> str:
-    """Return host and port as one text."""
+    """Format a host and a port as one address."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def own_address(settings: MeshSettings) -> str:
-    """Return the address of this machine that other members are likely to reach.
+    """Return the address at which other members are most likely to reach this machine.
 
-    It is the one on the way to a bootstrap address, else that of the first network interface.
+    That is the one that routes to a bootstrap address, or else that of the first network interface.
     """
     import psutil  # type: ignore[import-untyped]  # it has no types
 

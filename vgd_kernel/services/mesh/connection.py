@@ -1,6 +1,6 @@
-"""Requests and answers over one stream: four bytes of length, then MessagePack.
+"""RPC between mesh members over one stream: a four-byte length, then MessagePack.
 
-Who dialled sends ``[number, topic, body]``; the other end answers ``[number, error, body]``.
+The side that dialed sends ``[number, topic, body]``; the other replies ``[number, error, body]``.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from vgd_kernel.system.rpc import FramedStream, PendingRequests, read_framed
 from vgd_kernel.system.tasks import TaskSet
 
 MOST_BYTES = 16 * 1024 * 1024
-"""Largest request or answer; much data belongs on wires, or into several requests."""
+"""The maximum size of a request or response; send bulk data over wires or in several requests."""
 
 MOST_AT_ONCE = 64
-"""Requests of one connection that are worked on at a time; further ones wait in the network."""
+"""Concurrent requests per connection; further ones wait in the socket buffers."""
 
 FLUSH_LIMIT_S = 30.0
 
@@ -37,7 +37,7 @@ class Stream(FramedStream):
     """A connection to a member."""
 
     async def read(self) -> Frame | None:
-        """Return the next frame; None when the other side is gone or talks nonsense."""
+        """Return the next frame; None if the peer disconnected or sent invalid data."""
         data = await read_framed(self.reader, MOST_BYTES)
         try:
             return None if data is None else _decode(data)
@@ -63,7 +63,7 @@ class Stream(FramedStream):
 
 
 async def splice(near: Stream, far: Stream) -> int:
-    """Hand bytes on both ways until one side ends; return how many came from the far side."""
+    """Copy bytes both ways until one side closes; return the number received from ``far``."""
     counts = {near: 0, far: 0}
 
     async def pump(source: Stream, sink: Stream) -> None:
@@ -92,13 +92,13 @@ async def splice(near: Stream, far: Stream) -> int:
 
 
 class Caller:
-    """The end that asks.
+    """The client side of a connection.
 
     Attributes:
-        host: That was dialled; empty when the connection leads through another member.
-        via: Name of that member.
-        used_s: Monotonic time of the last request.
-        is_open: It still stands.
+        host: The host that was dialed; empty for a relayed connection.
+        via: The name of the relaying member.
+        used_s: The monotonic time of the last request.
+        is_open: The connection accepts requests.
     """
 
     def __init__(self, stream: Stream, *, host: str = "", via: str = "") -> None:
@@ -123,7 +123,7 @@ class Caller:
             self._pending.fail_all(_broken)
 
     async def request(self, topic: str, body: Any) -> Any:
-        """Ask, and return the answer.
+        """Send a request and return the response.
 
         Raises:
             PeerError: The connection broke, or the other end answered with an error.
@@ -141,7 +141,7 @@ class Caller:
                 self.retire()
 
     def retire(self) -> None:
-        """Close when no request waits for its answer any more."""
+        """Close the connection once no request is pending."""
         self._is_retired = True
         self.is_open = False
         if not self._pending:
@@ -153,7 +153,7 @@ def _broken() -> PeerError:
 
 
 async def answer_requests(stream: Stream, answer: Callable[[str, Any], Awaitable[Any]]) -> None:
-    """Be the end that answers, until the connection ends."""
+    """Serve requests until the connection closes."""
     tasks, room = TaskSet("mesh connection"), asyncio.Semaphore(MOST_AT_ONCE)
 
     async def reply(number: int, topic: str, body: Any) -> None:
@@ -161,7 +161,7 @@ async def answer_requests(stream: Stream, answer: Callable[[str, Any], Awaitable
             stream.write((number, "", await answer(topic, body)))
         except VgdError as error:
             stream.write((number, str(error) or type(error).__name__, None))
-        except Exception as error:  # boundary: who asked gets the error, this member goes on
+        except Exception as error:  # the client gets the error, and this member keeps running
             logger.exception("A request for %r failed", topic)
             stream.write((number, f"{type(error).__name__}: {error}", None))
         await stream.drain()

@@ -15,15 +15,15 @@ logger = logging.getLogger(__name__)
 
 
 class RelayDetour:
-    """A port of this machine that leads to the wires of a worker; see `wires.link.Detour`.
+    """A local port that relays wires to an unreachable worker; see `wires.link.Detour`.
 
-    A relay is chosen anew for each connection, and ZeroMQ connects again whenever one is lost.
+    A relay is chosen for each connection, and ZeroMQ reconnects whenever one is lost.
     """
 
     needs_heartbeats = True
 
     def __init__(self, paths: Paths, id: str, tasks: TaskSet) -> None:
-        """Listen, for the member with an id; ``tasks`` are those of the mesh."""
+        """Listen for connections to the member ``id``, in one of the mesh's ``tasks``."""
         self.via = ""
         self._paths = paths
         self._id = id
@@ -49,5 +49,5 @@ class RelayDetour:
             self._failed.clear()
 
     def close(self) -> None:
-        """Close the port and what leads through it."""
+        """Close the port and its connections."""
         self._serving.cancel()

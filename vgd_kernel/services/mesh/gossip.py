@@ -1,7 +1,7 @@
-"""What the mesh asks of an engine of membership, so that the engine can be exchanged.
+"""The interface of the mesh's gossip protocol, and a fallback that needs no gossip library.
 
-All members share the key of the gossip, so any of them can say anything about any other. A rumour
-therefore holds no name: only an id and an address to ask at. Who is there says a certificate.
+All members share the gossip key, so any member can claim anything about another. A rumor therefore
+has no name, only an ID and an address to contact. Identity is established by certificates.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ State = Literal["alive", "suspect", "dead", "left"]
 
 @dataclass(frozen=True, slots=True)
 class Rumour:
-    """What is said about a member.
+    """An unverified report about a member.
 
     Attributes:
         id: See `roster.id_of`.
-        state: As in SWIM; ``left``: it ended on purpose.
-        address: Where it is said to listen, ``host:port``.
-        life: Changes when its process starts anew.
+        state: As in SWIM; ``left`` means that it shut down deliberately.
+        address: Its reported ``host:port``.
+        life: Changes when its process restarts.
     """
 
     id: str
@@ -31,24 +31,24 @@ class Rumour:
 
     @property
     def seems_alive(self) -> bool:
-        """Whether it is worth asking; a suspect is."""
+        """Whether the member is worth contacting, which includes suspects."""
         return self.state in ("alive", "suspect")
 
 
 class Gossip(Protocol):
-    """One member of a gossip."""
+    """One participant in the gossip protocol."""
 
     async def start(
         self, id: str, bind: str, host: str, key: bytes, tags: Mapping[str, str]
     ) -> int:
-        """Listen, alone at first; return the port.
+        """Start listening, with no peers yet; return the port.
 
         Args:
-            id: Of this member.
-            bind: ``host:port`` to listen on; port 0 is any.
-            host: Where others reach this one.
-            key: 32 bytes.
-            tags: ``address`` and ``life`` of the rumours about it.
+            id: This member's ID.
+            bind: The ``host:port`` to listen on; port 0 picks a free one.
+            host: The address at which others reach this member.
+            key: The 32-byte gossip key.
+            tags: The ``address`` and ``life`` to publish in rumors about this member.
 
         Raises:
             OSError: The port is taken.
@@ -58,13 +58,13 @@ class Gossip(Protocol):
         """Call with every change of another member, until cancelled."""
 
     async def join(self, address: str) -> bool:
-        """Exchange what is known with the gossip at an address; False when it does not answer."""
+        """Exchange state with the peer at an address; return False if it does not respond."""
 
     async def use_key(self, key: bytes) -> None:
-        """Speak with another key; the one before is understood until `forget_keys`."""
+        """Encrypt with a new key; earlier keys are accepted until `forget_keys`."""
 
     async def forget_keys(self) -> None:
-        """Understand only the key in use."""
+        """Accept only the current key."""
 
     async def close(self, *, leave: bool = True) -> None:
-        """End; without ``leave`` the others see a crash."""
+        """Stop; without ``leave``, the other members see a crash."""

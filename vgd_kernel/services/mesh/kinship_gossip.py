@@ -1,6 +1,6 @@
-"""SWIM with Lifeguard, by the library kinship. It runs in a thread of its own, without the GIL.
+"""SWIM gossip with Lifeguard, using the kinship library, which runs in a thread without the GIL.
 
-So a flow that keeps the loop busy is not taken for dead, and a process that is frozen is.
+A flow that blocks the event loop is therefore not declared dead, but a frozen process is.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from vgd_kernel.services.mesh.config import Pace, join_address, split_address
 from vgd_kernel.services.mesh.gossip import Rumour, State
 
 PACES: Mapping[Pace, Mapping[str, Any]] = {
-    # A suspicion lasts 4 probes once others confirm it, and 12 while nobody does (Lifeguard, IV-B).
+    # A suspicion lasts 4 probes if others confirm it, and 12 otherwise (Lifeguard, IV-B).
     "lan": {
         "probe_interval": 0.2,
         "probe_timeout": 0.1,
@@ -29,7 +29,7 @@ PACES: Mapping[Pace, Mapping[str, Any]] = {
 }
 
 LEAVE_LIMIT_S = 0.5
-"""How long a member that ends waits for the news to spread."""
+"""The time that a leaving member waits for its announcement to spread."""
 
 MOST_MEMBERS = 16_384
 """Twice the library's limit, for 10,000 members and those that have just ended."""
@@ -38,19 +38,17 @@ logger = logging.getLogger(__name__)
 
 
 class KinshipGossip:
-    """See `Gossip`."""
+    """A `Gossip` backed by kinship."""
 
     _cluster: kinship.Cluster
 
     def __init__(self, pace: Pace = "lan") -> None:
-        """Prepare; `start` does the work."""
         self._pace = pace
         self._keys: list[bytes] = []  # the one in use is the last
 
     async def start(
         self, id: str, bind: str, host: str, key: bytes, tags: Mapping[str, str]
     ) -> int:
-        """See `Gossip`."""
         preset = kinship.Config.wan if self._pace == "wan" else kinship.Config.lan
         bound, port = bind.rpartition(":")[0].strip("[]"), int(bind.rpartition(":")[2])
         config = preset(
@@ -73,7 +71,6 @@ class KinshipGossip:
         return split_address(self._cluster.local.addr)[1]
 
     async def run(self, hear: Callable[[Rumour], None]) -> None:
-        """See `Gossip`."""
         own = self._cluster.local.name
         alive: set[str] = set()
         async for event in self._events:
@@ -90,7 +87,6 @@ class KinshipGossip:
                 hear(rumour)
 
     async def join(self, address: str) -> bool:
-        """See `Gossip`."""
         try:
             return bool(await self._cluster.join([address]))
         except (kinship.KinshipError, ValueError) as error:
@@ -98,18 +94,15 @@ class KinshipGossip:
             return False
 
     async def use_key(self, key: bytes) -> None:
-        """See `Gossip`."""
         self._keys = [*(other for other in self._keys if other != key), key]
         await self._cluster.keyring.install(key)
         await self._cluster.keyring.use(key)
 
     async def forget_keys(self) -> None:
-        """See `Gossip`."""
         while len(self._keys) > 1:
             await self._cluster.keyring.remove(self._keys.pop(0))
 
     async def close(self, *, leave: bool = True) -> None:
-        """See `Gossip`."""
         try:
             if leave:
                 with contextlib.suppress(kinship.KinshipClosed):

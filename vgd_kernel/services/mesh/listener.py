@@ -1,6 +1,6 @@
-"""A port whose connections end with it, also those in the middle of their handshake.
+"""A TCP listener that closes all its connections when it stops, even during a handshake.
 
-`asyncio.Server` leaves these to themselves, and in a mesh somebody is always dialling.
+`asyncio.Server` leaves those open, and in a mesh some member is always connecting.
 """
 
 from __future__ import annotations
@@ -20,18 +20,13 @@ HANDSHAKE_LIMIT_S = 10.0
 """Time for a handshake; asyncio would wait a minute."""
 
 REST_S = 1.0
-"""Pause when nothing can be accepted, as without free descriptors."""
+"""The pause after ``accept`` fails, for example when file descriptors run out."""
 
 logger = logging.getLogger(__name__)
 
 
 class Listener:
-    """Listens from the moment it is made, and accepts while `run` runs.
-
-    Attributes:
-        host: Address that it listens on.
-        port: Its port.
-    """
+    """Binds its ``host`` and ``port`` when created, and accepts connections during `run`."""
 
     def __init__(self, host: str, port: int = 0) -> None:
         """Listen; port 0 is any.
@@ -48,7 +43,7 @@ class Listener:
     async def run(
         self, serve: Callable[[Stream], Awaitable[object]], context: ssl.SSLContext | None = None
     ) -> None:
-        """Serve each connection, by TLS with a context, until cancelled; then end them all."""
+        """Serve connections, over TLS with a context, until canceled; then close them all."""
         selector, knocked = selector_of(asyncio.get_running_loop()), asyncio.Event()
         descriptor = self._socket.fileno()
         try:
@@ -72,7 +67,7 @@ class Listener:
             await self._tasks.close()
 
     async def cut(self) -> None:
-        """End the connections that there are; new ones are served."""
+        """Close the existing connections, and keep accepting new ones."""
         await self._tasks.close()
 
     def close(self) -> None:
@@ -86,7 +81,7 @@ def adopt(
     serve: Callable[[Stream], Awaitable[object]],
     context: ssl.SSLContext | None = None,
 ) -> asyncio.Task[None]:
-    """Serve a socket in a task; it is closed however that ends, even before it has begun."""
+    """Serve a socket in a task; the socket is closed even if the task never starts."""
     has_begun = False
 
     async def work() -> None:

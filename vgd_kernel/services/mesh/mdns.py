@@ -1,6 +1,6 @@
-"""Members of one network segment announce themselves by mDNS (RFC 6762, RFC 6763), by zeroconf.
+"""Announces and discovers members on the local network with mDNS (RFC 6762, 6763; zeroconf).
 
-Anybody on the segment can announce anything: what is heard here is an address to try, no more.
+Any host on the segment can announce anything, so a result is only an address to try.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from vgd_kernel.system.tasks import TaskSet
 SERVICE = "_vgd._tcp.local."
 
 DOOR_LIMIT_S = 3.0
-"""How long a machine with a token looks for a server; one that is there answers within a second."""
+"""The time that a joining machine searches for a server; servers answer within a second."""
 
 
 @contextlib.asynccontextmanager
@@ -31,15 +31,15 @@ async def announced(
     door_port: int,
     on_address: Callable[[str], None],
 ) -> AsyncIterator[None]:
-    """Announce a member and look for the others of its cluster while the block runs.
+    """Announce a member, and discover the others of its cluster, while the block runs.
 
     Args:
-        instance: Unique name of the announcement.
-        host: Address of the member; mDNS uses its interface alone.
-        port: Where the member listens.
-        fingerprint: Of the authority; other clusters on the segment are left alone.
-        door_port: Where new machines join by a token, 0 when not here.
-        on_address: Called with ``host:port`` of each other member.
+        instance: The unique name of the announcement.
+        host: The member's address; mDNS uses only its interface.
+        port: The member's port.
+        fingerprint: The certificate authority's fingerprint; other clusters are ignored.
+        door_port: The port on which new machines join with a token; 0 if there is none.
+        on_address: Called with the ``host:port`` of each other member.
 
     Raises:
         OSError: The interface cannot be used for multicast.
@@ -59,7 +59,7 @@ async def announced(
             on_address(join_address(service.parsed_addresses()[0], service.port))
 
     async with _browsing(host, fingerprint, hear) as network:
-        # the name is unique by its making, which saves the 0.5 s of probing (RFC 6762, 8.1)
+        # the name is unique by construction, which saves 0.5 s of probing (RFC 6762, 8.1)
         sending = await network.async_register_service(own, cooperating_responders=True)
         repeating = asyncio.ensure_future(sending)
         try:
@@ -69,12 +69,10 @@ async def announced(
 
 
 async def find_doors(fingerprint: bytes, host: str, *, limit_s: float = DOOR_LIMIT_S) -> list[str]:
-    """Return ``host:port`` of servers that claim to let machines join; empty when none does.
+    """Return the ``host:port`` of servers that advertise a join port; empty after ``limit_s``.
 
-    Args:
-        fingerprint: Of the authority, as a token holds it.
-        host: Own address, on whose interface is looked.
-        limit_s: How long to wait for the first one.
+    ``fingerprint`` is the certificate authority's, from the join token. The search uses the
+    interface of the local address ``host``.
     """
     doors: list[str] = []
     heard = asyncio.Event()

@@ -8,7 +8,10 @@ from vgd_kernel.services.mesh.gossip import Rumour
 
 
 class NoGossip:
-    """A `Gossip` with the port 0, which tells every `Scout` to watch this member by itself."""
+    """The fallback without a gossip library: members exchange addresses and probe each other.
+
+    Its port is 0, which makes every member's `Discovery` probe this one directly.
+    """
 
     async def start(
         self, id: str, bind: str, host: str, key: bytes, tags: Mapping[str, str]
@@ -20,7 +23,7 @@ class NoGossip:
         """Report no rumors."""
 
     async def join(self, address: str) -> bool:
-        """Join nobody."""
+        """Report that no peer was joined."""
         return False
 
     async def use_key(self, key: bytes) -> None:

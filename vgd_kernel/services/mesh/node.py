@@ -1,6 +1,6 @@
-"""One member of the mesh: it listens, greets, answers requests, and asks others.
+"""The local mesh member, which listens, exchanges greetings, and sends and serves requests.
 
-Whom it looks for and probes is the matter of `scout`; how it reaches them, of `paths`.
+`discovery` decides which members to find and probe, and `paths` connects to them.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
 
 OLD_KEY_S = 10.0
-"""A key of the gossip that was replaced is understood for so long, until all have the new one."""
+"""A replaced gossip key is accepted for this long, so that all members can get the new one."""
 
 CLOSING_S = 0.01
 """Streams that were aborted close their sockets in the next turns of the loop."""
@@ -47,24 +47,22 @@ logger = logging.getLogger(__name__)
 
 
 class _OtherClusterError(PeerError):
-    """Who greets has a certificate of our authority, but is not of our cluster."""
+    """The peer has a certificate from the same authority, but belongs to another cluster."""
 
 
 class Mesh:
-    """A member. All calls on the loop that started it.
+    """The local member of the mesh. Use it only on the loop that started it.
 
     Attributes:
-        name: In our certificate.
+        name: The name in its certificate.
         id: See `id_of`.
-        identity: Who we are.
-        greeting: What we tell others of ourselves.
-        roster: Who the others are; read only.
-        paths: How they are reached.
-        scout: Looks for them.
+        greeting: The description that it sends to other members.
+        roster: The other members; read-only.
+        paths: The connections to them.
+        scout: Discovers and probes them.
     """
 
     def __init__(self, settings: MeshSettings, identity: Identity, gossip: Gossip) -> None:
-        """Prepare; `start` does the work."""
         self.name = identity.name
         self.id = id_of(identity.curve.public)
         self.identity = identity
@@ -90,15 +88,15 @@ class Mesh:
         self.handle("members", self._list_members)
 
     async def start(self, host: str, *, door_port: int = 0, reached_at: str = "") -> None:
-        """Listen on an address and begin to look for others.
+        """Listen on an address and start discovering other members.
 
         Args:
-            host: Of an interface, or ``0.0.0.0`` for all.
-            door_port: Where new machines join by a token, if they do here.
-            reached_at: Address that others are told when it listens on all interfaces.
+            host: The address of an interface, or ``0.0.0.0`` for all.
+            door_port: The port on which new machines join with a token, if any.
+            reached_at: The address to advertise when listening on all interfaces.
 
         Raises:
-            OSError: A port that was asked for is taken.
+            OSError: An explicitly configured port is taken.
         """
         port = self._settings.mesh_port
         try:
@@ -113,7 +111,7 @@ class Mesh:
         self._tasks.spawn(self.scout.run(host, door_port))
 
     async def _listen(self, host: str, port: int, reached_at: str) -> str:
-        """Open the ports of requests and gossip; return the address that others are told."""
+        """Open the request and gossip ports; return the address to advertise."""
         listener = await asyncio.to_thread(Listener, host, port)  # a name is looked up
         try:
             bound, own_port = listener.host, listener.port
@@ -139,10 +137,10 @@ class Mesh:
         await self._gossip.close(leave=leave)
         await asyncio.sleep(CLOSING_S)
 
-    # -- for those who use it ------------------------------------------------------------------
+    # -- public interface
 
     def members(self, role: Role | None = None) -> list[Member]:
-        """Return the others that have shown their certificate and seem alive, by name."""
+        """Return the other members that are authenticated and seem alive, sorted by name."""
         members = self.roster.reachable(time.monotonic())
         return sorted((m for m in members if role in (None, m.role)), key=lambda m: m.name)
 
@@ -151,17 +149,17 @@ class Mesh:
         return self.roster.leader(time.monotonic())
 
     def subscribe(self, changed: Callable[[], None]) -> Callable[[], None]:
-        """Call whenever a member comes, goes or says something new; return what ends that."""
+        """Call back when a member joins, leaves or changes; return an unsubscribe function."""
         self._subscribers.append(changed)
         return partial(self._subscribers.remove, changed)
 
     def announce(self, **fields: Any) -> None:
-        """Change fields of our `Greeting`, and tell the neighbours."""
+        """Update fields of the local `Greeting`, and notify the neighbors."""
         self.greeting = msgspec.structs.replace(self.greeting, **fields)
         self.scout.hurry()
 
     def belong(self, cluster: str) -> None:
-        """Speak only to members of a cluster from now on."""
+        """Join a cluster, and from now on communicate only with its members."""
         if cluster != self.greeting.cluster:
             self.announce(cluster=cluster)
             for member in self.roster.members.values():
@@ -178,7 +176,7 @@ class Mesh:
     async def request(
         self, member: str | Member, topic: str, body: Any = None, *, timeout_s: float = 10.0
     ) -> Any:
-        """Ask a member, or the one of a name, and return its answer.
+        """Send a request to a member, given as an object or by name, and return the response.
 
         Raises:
             PeerError: It is not reached, does not answer in time, or answers with an error.
@@ -199,13 +197,13 @@ class Mesh:
             raise PeerError(f"the request to {name} for {topic} failed: {error}") from None
 
     def detour(self, public_key: bytes) -> RelayDetour:
-        """Return a way through other members to the wires of the worker that has a key."""
+        """Return a relay to the wires of the worker with a public key."""
         return RelayDetour(self.paths, id_of(public_key), self._tasks)
 
     # -- greetings -----------------------------------------------------------------------------
 
     async def probe(self, member: Member, caller: Caller) -> float:
-        """Exchange greetings over a connection that stands; return the time of the round trip.
+        """Exchange greetings over an open connection; return the round-trip time.
 
         Raises:
             PeerError: It broke.
@@ -260,7 +258,7 @@ class Mesh:
         self.scout.hurry(probe=False)
 
     def review(self) -> None:
-        """Take up revocations, and tell subscribers when the members have changed."""
+        """Apply new revocations, and notify subscribers if the members have changed."""
         if (revocations := number_of(self.identity.revoked)) != self._revocations:
             self._revocations = revocations
             self._bar_revoked()
@@ -271,7 +269,7 @@ class Mesh:
                 changed()
 
     def _bar_revoked(self) -> None:
-        """Have everybody show a certificate anew: connections outlast those they began with."""
+        """Close all connections, so that every member must present its certificate again."""
         self._tasks.spawn(self._listener.cut())
         for member in self.roster.members.values():
             self.paths.drop(member.id)
@@ -340,7 +338,7 @@ class Mesh:
         return {member.id: member.greeting.address for member in self.members()}
 
     async def _reach(self, sender: Member, id: str) -> float:
-        """Tell how far a member is from here, for one that looks for a relay."""
+        """Return the latency to a member, for a peer that is looking for a relay."""
         if self.paths.attached is not None and self.paths.attached.has_device(id):
             return 0.0
         caller = await self.paths.offer(id)

@@ -1,4 +1,4 @@
-"""Whether a process joins the mesh, and its start. Nothing of the mesh is imported before."""
+"""Decides whether a process joins the mesh, and only then imports and starts it."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ async def open_mesh(
     reached_at: str = "",
     cluster: str = "",
 ) -> Mesh | None:
-    """Return a member that has started; None when this process is none. See `Mesh`.
+    """Start and return the local `Mesh` member; None if this process does not join.
 
     Raises:
-        PlatformError: The settings ask for the mesh in so many words, and it cannot be had.
+        PlatformError: The settings explicitly require the mesh, and it cannot start.
     """
     if settings is None or not is_wanted(settings, host):
         return None

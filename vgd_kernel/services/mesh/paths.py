@@ -1,8 +1,8 @@
-"""Connections to other members: direct where that works, else through a third member.
+"""Connections to other mesh members: direct if possible, otherwise through a relay.
 
-The third member only splices two streams. Inside them the two ends shake hands as they would
-directly, by TLS for requests and by CURVE for wires, so it can neither read nor forge a byte. It
-connects only to a host where it has seen the certificate of the member, and only to its two ports.
+A relay only splices two streams. The endpoints authenticate end to end, with TLS for requests and
+CURVE for wires, so the relay can neither read nor forge data. It connects only to a host where it
+has verified the member's certificate, and only to that member's two ports.
 """
 
 from __future__ import annotations
@@ -33,16 +33,16 @@ DIAL_LIMIT_S = 2.0
 """Time for a connection with its handshake and greeting, as on the link of a server."""
 
 IDLE_S = 20.0
-"""A connection without a request for so long is closed."""
+"""A connection is closed after this long without a request."""
 
 CANDIDATES = 4
-"""So many of the nearest members, and as many others, are asked whether they reach somebody."""
+"""This many nearest members, and as many random ones, are asked to be a relay."""
 
 GRACE_S = 0.05
-"""After the first member has offered to relay, others are waited for at least so long."""
+"""The minimum time to wait for more relay offers after the first."""
 
 MOST_TUNNELS = 256
-"""Streams that a member relays at a time; it offers no more then."""
+"""The maximum number of streams that a member relays at a time."""
 
 Port = Literal["mesh", "wires"]
 Greet = Callable[[Stream, Caller], Awaitable[Member]]
@@ -51,11 +51,11 @@ logger = logging.getLogger(__name__)
 
 
 class StrangerError(PeerError):
-    """At the address of one member is the certificate of another."""
+    """The certificate at a member's address belongs to a different member."""
 
 
 class Attached(Protocol):
-    """Workers that are no members, and are connected to this one in another way."""
+    """Workers that are not members, but are connected to this member in another way."""
 
     def has_device(self, id: str) -> bool:
         """Tell whether one of them has an id."""
@@ -65,10 +65,10 @@ class Attached(Protocol):
 
 
 class Paths:
-    """The connections that one member has dialled, and the streams that it relays."""
+    """One member's outgoing connections, and the streams that it relays."""
 
     def __init__(self, identity: Identity, roster: Roster, greet: Greet) -> None:
-        """Begin with none; ``greet`` exchanges greetings over a new connection."""
+        """``greet`` exchanges greetings over a new connection."""
         self.attached: Attached | None = None
         self._identity = identity
         self._context = identity.mesh_context(server=False)
@@ -80,10 +80,10 @@ class Paths:
         self._tasks = TaskSet("mesh paths")
 
     async def meet(self, address: str, id: str = "") -> Member:
-        """Dial an address and keep the connection; with an id only that member will do.
+        """Connect to an address and cache the connection; with ``id``, accept only that member.
 
         Raises:
-            PeerError: Nobody of this cluster is there, or another member.
+            PeerError: No member of this cluster is there, or a different one is.
         """
         try:
             async with asyncio.timeout(DIAL_LIMIT_S):
@@ -119,10 +119,10 @@ class Paths:
         return caller if caller is not None and caller.is_open else None
 
     async def direct(self, id: str) -> Caller:
-        """Return a connection to a member that leads through no other.
+        """Return a direct connection to a member.
 
         Raises:
-            PeerError: There is none to be had.
+            PeerError: The member cannot be reached directly.
         """
         async with self._locks[id, False]:
             if (caller := self.standing(id)) is not None and not caller.via:
@@ -141,10 +141,10 @@ class Paths:
             raise failure
 
     async def any(self, id: str) -> Caller:
-        """Return a connection to a member, through another if need be.
+        """Return a connection to a member, through a relay if necessary.
 
         Raises:
-            PeerError: Nobody reaches it.
+            PeerError: The member cannot be reached.
         """
         async with self._locks[id, True]:
             if (caller := self.standing(id)) is not None:
@@ -172,7 +172,7 @@ class Paths:
             return self._callers[id]
 
     async def choose_relay(self, id: str, avoid: Collection[str] = ()) -> Member | None:
-        """Return the member through which another is reached soonest; None when through none."""
+        """Return the relay with the lowest latency to a member, or None."""
         others = [m for m in self._roster.reachable(time.monotonic()) if m.id not in (id, *avoid)]
         others.sort(key=lambda member: (member.latency_s is None, member.latency_s))
         nearest, rest = others[:CANDIDATES], others[CANDIDATES:]
@@ -208,10 +208,10 @@ class Paths:
         return asked[min(offers, key=offers.__getitem__)] if offers else None
 
     async def tunnel(self, relay: Member, id: str, port: Port) -> Stream:
-        """Return a stream that a member hands on to a port of another.
+        """Return a stream that a relay forwards to a port of another member.
 
         Raises:
-            PeerError: It does not.
+            PeerError: The relay refuses or fails.
         """
         stream, frame = None, None
         try:
@@ -230,10 +230,10 @@ class Paths:
         return stream
 
     async def offer(self, id: str) -> Caller:
-        """Return our direct connection to a member that somebody wants to reach through us.
+        """Return the direct connection to a member, for a peer that wants a relay to it.
 
         Raises:
-            PeerError: We cannot relay to it.
+            PeerError: This member cannot relay to it.
         """
         if self._tunnels >= MOST_TUNNELS:
             raise PeerError(f"it is already relaying {MOST_TUNNELS} streams")
@@ -242,7 +242,7 @@ class Paths:
         return await self.direct(id)
 
     async def relay(self, near: Stream, order: Any) -> None:
-        """Hand a stream on as its first frame asks, until it ends."""
+        """Forward a stream as its first frame requests, until it closes."""
         try:
             far = await self._onward(*order)
         except (PeerError, OSError, ValueError, TypeError, KeyError) as error:
@@ -266,18 +266,17 @@ class Paths:
             return Stream(*await asyncio.open_connection(host, ports[port]))
 
     def drop(self, id: str) -> None:
-        """Give up the connection to a member; the next request makes another."""
+        """Close the connection to a member; the next request reconnects."""
         if (caller := self._callers.pop(id, None)) is not None:
             caller.retire()
 
     def drop_idle(self, now_s: float) -> None:
-        """Close what nobody uses."""
+        """Close the idle connections."""
         for id, caller in tuple(self._callers.items()):
             if now_s - caller.used_s > IDLE_S:
                 self.drop(id)
 
     async def close(self) -> None:
-        """Close all."""
         for id in tuple(self._callers):
             self.drop(id)
         await self._tasks.close()

@@ -1,8 +1,8 @@
-"""Who is in the mesh, as one member sees it. Pure: times are handed in.
+"""The mesh's membership list, as one member sees it. Pure: callers pass in the time.
 
-Two sources meet here. A *greeting* comes over mutual TLS, so it proves a name; only that makes a
-member. A *rumour* comes by gossip and proves nothing: it makes us ask at an address, and it tells
-when a member has fallen silent. A member that answers after it was said to be dead is alive.
+It combines two sources. A *greeting* arrives over mutual TLS and proves a name; only that creates a
+member. A *rumor* arrives by gossip and proves nothing: it suggests an address to contact, or
+reports that a member is silent. A member that responds after being reported dead is alive.
 """
 
 from __future__ import annotations
@@ -20,25 +20,25 @@ from vgd_kernel.services.mesh.gossip import Rumour, State
 from vgd_kernel.services.security.names import Role
 
 RING_NEIGHBOURS = 3
-"""Members after us in the order of ids that we keep measuring: up to 7 members are all connected,
-and the work of each does not grow with their number."""
+"""The number of successors in ID order that a member probes. Up to 7 members are fully connected,
+and the work per member does not grow with the mesh."""
 
 PROBES_KEPT = 20
-"""Probes of which latency and loss are told: the last 20 s."""
+"""The number of probes from which latency and loss are computed: the last 20 s."""
 
 HEARD_S = 5.0
-"""An answer counts as a sign of life for so long, where the gossip knows of none."""
+"""A response proves for this long that a member is alive, if gossip does not."""
 
 FORGET_S = 24 * 3600.0
-"""A member that is gone for so long is not looked for any more."""
+"""A member that has been gone for this long is forgotten."""
 
 
 class GossipKey(msgspec.Struct, frozen=True):
-    """The key of the gossip. Each member makes one; whoever meets a better one takes it.
+    """The gossip encryption key. Each member creates one, and adopts any that outranks it.
 
     Attributes:
-        generation: A server raises it when a certificate is revoked; the higher one is better.
-        made_s: Wall-clock time; within a generation the older one is better, so a newcomer adapts.
+        generation: Incremented by a server when a certificate is revoked; the higher one wins.
+        made_s: Wall-clock time; within a generation the older key wins, so new members adapt.
         secret: 32 bytes.
     """
 
@@ -47,7 +47,7 @@ class GossipKey(msgspec.Struct, frozen=True):
     secret: bytes
 
     def beats(self, other: GossipKey) -> bool:
-        """Tell whether it is better than another."""
+        """Return whether this key outranks another."""
         return (other.generation, self.made_s, self.secret) < (
             self.generation,
             other.made_s,
@@ -60,20 +60,20 @@ class GossipKey(msgspec.Struct, frozen=True):
 
 
 class Greeting(msgspec.Struct, frozen=True):
-    """What members tell each other of themselves, with every probe.
+    """A member's description of itself, exchanged with every probe.
 
     Attributes:
-        protocol: See `cluster.card.PROTOCOL`; members of another one are not spoken to.
-        version: Of VGD.
-        mesh: Name of its mesh; those of another name are left alone.
-        life: Changes when the process starts anew.
-        address: Where it listens, ``host:port``.
-        gossip_port: Of its gossip.
-        wires_port: Where it takes messages of flows; 0 on a server.
-        key: That its gossip uses.
-        leads_since: Wall-clock time since which a server leads; 0 when it does not.
-        scheduler: Address of a leading server's Dask scheduler.
-        cluster: Id of its cluster; those of another are left alone. Empty: it takes any.
+        protocol: See `cluster.card.PROTOCOL`; members with another version are not contacted.
+        version: The VisualGridDev version.
+        mesh: The name of its mesh; other meshes are ignored.
+        life: Changes when the process restarts.
+        address: The ``host:port`` where it listens.
+        gossip_port: Its gossip port.
+        wires_port: The port where it receives flow messages; 0 on a server.
+        key: Its current gossip key.
+        leads_since: The wall-clock time when a server became the leader; otherwise 0.
+        scheduler: The address of the leader's Dask scheduler.
+        cluster: The ID of its cluster; other clusters are ignored. If empty, it joins any.
     """
 
     protocol: int = 0
@@ -91,18 +91,18 @@ class Greeting(msgspec.Struct, frozen=True):
 
 @dataclass(slots=True)
 class Member:
-    """Another process that has shown its certificate.
+    """Another process that has presented its certificate.
 
     Attributes:
         id: See `id_of`.
-        name: In its certificate.
-        role: In its certificate.
-        serial: Number of its certificate.
-        greeting: What it said last.
-        heard_s: Monotonic time of that.
-        problem: Why it is not spoken to; empty when it is.
-        via: Name of the member through which it was reached last; empty when directly.
-        probes: Round trips in seconds, None for one without an answer; the newest is last.
+        name: The name in its certificate.
+        role: The role in its certificate.
+        serial: The serial number of its certificate.
+        greeting: Its latest greeting.
+        heard_s: The monotonic time of that greeting.
+        problem: The reason why it is not contacted, if any.
+        via: The name of the relay last used to reach it; empty for a direct connection.
+        probes: Round-trip times in seconds, oldest first; None for an unanswered probe.
     """
 
     id: str
@@ -128,27 +128,26 @@ class Member:
 
 
 def id_of(public_key: bytes) -> str:
-    """Return the id of who has a CURVE key, as a certificate and a wire name it (Z85)."""
+    """Return the member ID for a CURVE public key, given in Z85 as in certificates and wires."""
     return hashlib.sha256(public_key).hexdigest()[:24]
 
 
 class Roster:
-    """Members and rumours, by id.
+    """The members and rumors of the mesh, by ID.
 
     Attributes:
-        members: All that have greeted, also those that are gone.
-        rumours: The last that was said about each id.
+        members: All members that have sent a greeting, including those that are gone.
+        rumors: The latest rumor about each ID.
     """
 
     def __init__(self, own_id: str) -> None:
-        """Begin alone."""
         self.members: dict[str, Member] = {}
         self.rumours: dict[str, Rumour] = {}
         self._own_id = own_id
         self._rumoured_s: dict[str, float] = {}
 
     def hear(self, rumour: Rumour, now_s: float) -> None:
-        """Take a rumour."""
+        """Record a rumor."""
         self.rumours[rumour.id] = rumour
         self._rumoured_s[rumour.id] = now_s
 
@@ -163,7 +162,7 @@ class Roster:
         return before
 
     def state(self, member: Member, now_s: float) -> State:
-        """Return how a member seems to be."""
+        """Return a member's apparent state."""
         rumour = self.rumours.get(member.id)
         if rumour is not None and rumour.seems_alive:
             if rumour.life == member.greeting.life:
@@ -175,7 +174,7 @@ class Roster:
         return "dead" if rumour is None else rumour.state
 
     def reachable(self, now_s: float) -> list[Member]:
-        """Return the members that seem alive and are spoken to, in the order of their ids."""
+        """Return the members that seem alive and have no problem, sorted by ID."""
         return [
             member
             for _, member in sorted(self.members.items())
@@ -183,7 +182,7 @@ class Roster:
         ]
 
     def unproven(self) -> list[Rumour]:
-        """Return the rumours of life that no greeting has confirmed."""
+        """Return the rumors of live members that no greeting has confirmed."""
         return [
             rumour
             for id, rumour in self.rumours.items()
@@ -192,7 +191,7 @@ class Roster:
         ]
 
     def neighbours(self, now_s: float, partners: Iterable[str] = ()) -> list[Member]:
-        """Return whom we keep probing: the next on the ring, servers, and some ids besides."""
+        """Return the members to probe: the successors on the ring, servers and ``partners``."""
         members, partners = self.reachable(now_s), set(partners)
         start = bisect.bisect(members, self._own_id, key=lambda member: member.id)
         ring = (members[start:] + members[:start])[:RING_NEIGHBOURS]
@@ -200,14 +199,14 @@ class Roster:
         return [member for member in members if member.id in partners or member.role == "server"]
 
     def leader(self, now_s: float) -> Member | None:
-        """Return the server that leads; of two that say so, the one that began last."""
+        """Return the leading server; if two claim to lead, the more recent one."""
         servers = [
             m for m in self.reachable(now_s) if m.role == "server" and m.greeting.leads_since
         ]
         return max(servers, key=lambda member: member.greeting.leads_since, default=None)
 
     def forget_old(self, now_s: float) -> None:
-        """Drop what has been gone for `FORGET_S`."""
+        """Remove the members and rumors that have been gone for `FORGET_S`."""
         for id in self.members.keys() | self.rumours.keys():
             member, rumour = self.members.get(id), self.rumours.get(id)
             last_s = max(member.heard_s if member else 0.0, self._rumoured_s.get(id, 0.0))

@@ -1,7 +1,7 @@
-"""Looks for members and probes the neighbours, round after round.
+"""Discovers mesh members and probes the neighbors periodically.
 
-Addresses to try come from the settings, from mDNS, from rumours, and from the file in which the
-members of before are noted, so that a machine that starts without a server finds the others again.
+Candidate addresses come from the settings, mDNS, rumors and a file of previously known members,
+which lets a machine that starts without a server find the others again.
 """
 
 from __future__ import annotations
@@ -32,34 +32,33 @@ ROUND_S = 1.0
 """How often neighbours are probed, and a direct path is tried in place of a relayed one."""
 
 RETRY_S = (0.2, 5.0)
-"""Pause before an address is tried again: while we are alone, and afterwards."""
+"""The delay before an address is retried: while no member is known, and afterward."""
 
 PAUSE_S = 0.02
-"""Least time between two looks at the roster; rumours come in bursts."""
+"""The minimum time between scans of the roster, because rumors come in bursts."""
 
 AT_ONCE = 16
 """Addresses that are tried at a time."""
 
 MOST_HEARD, HEARD_S = 1024, 60.0
-"""Addresses from mDNS that are kept, and for how long; anybody on the segment can announce more."""
+"""The number and lifetime of addresses from mDNS; any host on the segment can announce more."""
 
 NOTED = "members"
 MOST_NOTED = 32
-"""File in the folder of the identity with addresses of members, one in a line, and their limit."""
+"""The file in the identity folder that lists member addresses, one per line, and their limit."""
 
 logger = logging.getLogger(__name__)
 
 
 class Scout:
-    """The rounds of one member.
+    """The discovery and probing loop of one member.
 
     Attributes:
-        partners: Returns ids of members that are probed besides the neighbours.
-        strangers: What was wrong with rumours that are still about, by the id that they claim.
+        partners: Returns the IDs of members to probe in addition to the neighbors.
+        strangers: The error for each current rumor that proved false, by the ID that it claims.
     """
 
     def __init__(self, mesh: Mesh, settings: MeshSettings, gossip: Gossip) -> None:
-        """Prepare; `run` does the work."""
         self.partners: Callable[[], Iterable[str]] = tuple
         self.strangers: dict[str, str] = {}
         self._mesh = mesh
@@ -76,13 +75,13 @@ class Scout:
         self._tasks = TaskSet("scout")
 
     def hurry(self, *, probe: bool = True) -> None:
-        """Look at the roster now, and with ``probe`` greet the neighbours."""
+        """Scan the roster now and, with ``probe``, probe the neighbors."""
         if probe:
             self._round_s = 0.0
         self._hurried.set()
 
     def retry(self) -> None:
-        """Try every address again now; who refused us may not any more."""
+        """Retry every address now, since members that refused before may now accept."""
         self._due_s.clear()
         self.hurry()
 
@@ -95,7 +94,7 @@ class Scout:
         ]
 
     async def run(self, host: str, door_port: int) -> None:
-        """Go on until cancelled; mDNS uses the interface of a host."""
+        """Run until canceled; mDNS uses the interface of ``host``."""
         with contextlib.suppress(OSError, ValueError):
             text = await asyncio.to_thread((self._mesh.identity.folder / NOTED).read_text, "utf-8")
             self._noted = text.split()[:MOST_NOTED]
@@ -139,7 +138,7 @@ class Scout:
         self.hurry(probe=False)
 
     def _look(self) -> bool:
-        """Begin what is due; tell whether we are alone."""
+        """Start the jobs that are due; return whether no other member is reachable."""
         mesh, roster, now_s = self._mesh, self._mesh.roster, time.monotonic()
         mesh.review()
         members = roster.reachable(now_s)
@@ -161,7 +160,7 @@ class Scout:
             )
         unheard = [m for m in members if not (r := roster.rumours.get(m.id)) or not r.seems_alive]
         unheard = list(filter(self._shares_gossip, unheard))
-        if unheard:  # one is enough: it tells of all that it knows
+        if unheard:  # one is enough, since it reports all members that it knows
             self._begin(("join", ""), RETRY_S[0], partial(self._join, random.choice(unheard)))  # noqa: S311 - no secret
         if now_s >= self._round_s:
             self._round_s = now_s + ROUND_S
@@ -190,7 +189,7 @@ class Scout:
     def _begin(
         self, job: tuple[str, str], pause_s: float, work: Callable[[], Awaitable[object]]
     ) -> None:
-        """Do some work unless it is under way, or has ended less than a pause ago."""
+        """Start a job, unless it is running or finished less than ``pause_s`` ago."""
         if job in self._busy or self._due_s.get(job, 0.0) > time.monotonic():
             return
 
