@@ -28,16 +28,16 @@ from vgd_kernel.features.healing.forecasts import (
     WINDOWS,
     Forecast,
     Resource,
-    most_telling,
+    most_relevant,
     rising,
 )
 from vgd_kernel.features.healing.machine import Healer, Round
-from vgd_kernel.features.healing.predicting import Outlook, add_predictions
+from vgd_kernel.features.healing.outlook import Outlook, add_predictions
 from vgd_kernel.features.healing.readings import (
-    CopyReading,
     FlowReading,
     NodeReading,
     Observation,
+    ReplicaReading,
     WorkerReading,
 )
 from vgd_kernel.features.healing.settings import HealingSettings
@@ -92,7 +92,7 @@ def alarms(trace: Trace, begin: int = FROM) -> list[tuple[int, str]]:
     for minute in range(begin - 60, min(DAYS * DAY, trace.impact + 60 if trace.onset else 10**9)):
         node = NodeReading("n", signals["messages"][minute], signals["failures"][minute])
         fullness = signals["queued"][minute] / traces.QUEUE_LIMIT
-        copy = CopyReading(
+        copy = ReplicaReading(
             "f", "w", nodes={"n": node}, fullness=fullness, p99_s=signals["p99_s"][minute]
         )
         seen = Observation({"f": FlowReading("f", 1, [copy])}, WORKERS)
@@ -123,7 +123,7 @@ def _outlook(
             )
             if trend is not None:
                 windows.append(Forecast(resource, "w", now, trend, limit, horizon_s))
-        forecasts += filter(None, [most_telling(windows)])
+        forecasts += filter(None, [most_relevant(windows)])
     return Outlook(tuple(forecasts))
 
 

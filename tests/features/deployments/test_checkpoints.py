@@ -18,7 +18,7 @@ from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.worker.home import Home
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
-from vgd_kernel.features.healing.leftovers import dead_letters_in
+from vgd_kernel.features.healing.dead_letters import dead_letters_in
 from vgd_kernel.model import Node, NodeSpec, Registry, installed
 from vgd_kernel.model.mqtt import MqttMessage, MqttOptions
 from vgd_kernel.model.network import HttpRequest, HttpResponse
@@ -424,7 +424,7 @@ async def test_messages_for_a_node_that_was_left_out_are_dead_letters(
 
 
 async def test_a_loss_at_the_limit_of_dead_letters_is_counted_and_shown(worker, monkeypatch):
-    monkeypatch.setattr("vgd_kernel.features.healing.failures.MOST_HELD", 1)
+    monkeypatch.setattr("vgd_kernel.features.healing.failures.MAX_HELD", 1)
     await worker.deploy(chain(("python", {"code": "raise ValueError"})))
     await worker.send(1, 2, 3)
     (fault,) = worker.run.custody.faults()

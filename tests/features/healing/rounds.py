@@ -5,13 +5,13 @@ from dataclasses import replace
 from vgd_kernel.features.healing.analysis import Analysis
 from vgd_kernel.features.healing.losses import Facts, assessed
 from vgd_kernel.features.healing.machine import CarryOut, Changed, Finished, Healer, Round
-from vgd_kernel.features.healing.predicting import Outlook, add_predictions
+from vgd_kernel.features.healing.outlook import Outlook, add_predictions
 from vgd_kernel.features.healing.readings import (
-    CopyReading,
     FlowReading,
     LastFailure,
     NodeReading,
     Observation,
+    ReplicaReading,
     TabReading,
     WorkerReading,
 )
@@ -23,7 +23,7 @@ def flow(name="plant", failing=0.0, *, messages=100, revision=1, copy=None, caus
     last = LastFailure(0.0, 5 / messages, cause) if failing else None
     nodes = {"n": NodeReading("parse", messages, failing * messages, "ValueError: x", last)}
     usual = {"worker": "a", "nodes": nodes, "fullness": 0.0, "tabs": [TabReading("t", "Main", 100)]}
-    return FlowReading(name, revision, [CopyReading(name, **usual | (copy or {}))], **fields)
+    return FlowReading(name, revision, [ReplicaReading(name, **usual | (copy or {}))], **fields)
 
 
 class Loop:
@@ -51,14 +51,14 @@ class Loop:
             for key, symptom in findings.symptoms.items():
                 steps = tuple(assessed(step, self.facts) for step in symptom.steps)
                 findings.symptoms[key] = replace(symptom, steps=steps)
-            self.tell(Round(findings, self.time, 5.0))
+            self.report(Round(findings, self.time, 5.0))
         return [action.step.remedy for action in self.done[before:]]
 
-    def tell(self, event):
+    def report(self, event):
         for effect in self.healer.handle(event):
             if isinstance(effect, CarryOut):
                 self.done.append(effect.action)
-                self.tell(Finished(effect.action.id, self.time))
+                self.report(Finished(effect.action.id, self.time))
             elif isinstance(effect, Changed) and effect.note:
                 self.log.append(effect.note)
 

@@ -4,7 +4,7 @@ import datetime
 from collections import deque
 
 from vgd_kernel.engine.counters import NodeCounters
-from vgd_kernel.features.healing.failures import MOST_HELD, Failures
+from vgd_kernel.features.healing.failures import MAX_HELD, Failures
 from vgd_kernel.model.wires import PoisonError
 from vgd_kernel.services import exact
 from vgd_kernel.services.dead_letters import MOST_BYTES
@@ -18,7 +18,7 @@ def held(failures, received):
 def test_every_uncaught_failure_is_held_until_the_server_has_stored_it():
     failures = Failures()
     for number in range(50):
-        failures.hear("n", "n", "no", {"payload": number}, False)
+        failures.record("n", "n", "no", {"payload": number}, False)
     report = failures.report({"n": NodeCounters(100, (), 0)})
     assert (report["errors"]["n"]["uncaught"], report["poison"]) == (50, None), "they are not rare"
     first = failures.letters(most=30)
@@ -29,15 +29,15 @@ def test_every_uncaught_failure_is_held_until_the_server_has_stored_it():
 
 def test_a_failure_beyond_the_limit_is_reported_as_lost():
     lost = []
-    failures = Failures(deque([{"bytes": 1}] * (MOST_HELD - 1)), lambda: lost.append(1))
+    failures = Failures(deque([{"bytes": 1}] * (MAX_HELD - 1)), lambda: lost.append(1))
     for _ in range(3):
-        failures.hear("n", "n", "no", {}, False)
+        failures.record("n", "n", "no", {}, False)
     assert len(lost) == 2
 
 
 def test_a_message_that_ended_workers_is_held_for_its_wire_also_when_it_was_caught():
     failures = Failures()
-    failures.hear("wire", "n", PoisonError("deadly"), {"payload": 1}, True)
+    failures.record("wire", "n", PoisonError("deadly"), {"payload": 1}, True)
     (message,) = held(failures, received=1)
     assert (message["node"], message["author"], message["ends_workers"]) == ("wire", "n", True)
 
@@ -52,7 +52,7 @@ def test_a_message_is_held_exactly_or_else_as_a_preview():
         loop,
         {"a": object()},
     ):
-        failures.hear("n", "n", "no", each, False)
+        failures.record("n", "n", "no", each, False)
     whole, *previews = held(failures, received=1000)
     assert exact.read(whole["msg"]) == msg
     assert [message["is_whole"] for message in previews] == [False] * 3

@@ -1,7 +1,7 @@
 """Symptoms of a group in which some devices report no metrics."""
 
 from vgd_kernel.features.healing.analysis import Analysis
-from vgd_kernel.features.healing.readings import CopyReading, FlowReading, Observation
+from vgd_kernel.features.healing.readings import FlowReading, Observation, ReplicaReading
 
 
 def test_a_silent_device_keeps_only_its_own_incidents_open():
@@ -9,7 +9,7 @@ def test_a_silent_device_keeps_only_its_own_incidents_open():
 
     def look(**reading):
         devices = {"metered": {}, "healthy": {"nodes": {}}, "broken": reading}
-        copies = [CopyReading(id, device=id, **each) for id, each in devices.items()]
+        copies = [ReplicaReading(id, device=id, **each) for id, each in devices.items()]
         return analysis.look(Observation({"f": FlowReading("f", 1, copies)}), 5.0)
 
     (key,) = look(has_failed=True).symptoms
@@ -21,6 +21,6 @@ def test_a_silent_device_keeps_only_its_own_incidents_open():
 
 
 def test_a_failure_names_its_device():
-    copies = [CopyReading(f"f#{n}", device=f"m-{n}", has_failed=n > 0) for n in range(3)]
+    copies = [ReplicaReading(f"f#{n}", device=f"m-{n}", has_failed=n > 0) for n in range(3)]
     findings = Analysis().look(Observation({"f": FlowReading("f", 1, copies)}), 5.0)
     assert "revision 1 failed to start on device m-1 and 1 more" in str(findings.symptoms)

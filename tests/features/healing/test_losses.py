@@ -10,7 +10,7 @@ from vgd_kernel.features.healing.incidents import REMEDIES, Key, Step, Subject, 
 from vgd_kernel.features.healing.inventory import Holding
 from vgd_kernel.features.healing.losses import RISKS, Facts, assessed, losses_of
 from vgd_kernel.features.healing.machine import Round
-from vgd_kernel.features.healing.monitor import ask_copy
+from vgd_kernel.features.healing.monitor import ask_replica
 from vgd_kernel.model.errors import FlowError
 
 KINDS = ("context", "state", "memory", "messages", "run")
@@ -50,7 +50,7 @@ def test_a_remedy_destroys_what_the_review_says_and_is_then_only_proposed(remedy
     loop, key = working(), Key(Subject("plant"), "errors", "n")
     loop.healer.rules["*", "*"] = "allow"
     symptom = Symptom(key, "it fails", (assessed(step(remedy), FULL),))
-    loop.tell(Round(Findings({key: symptom}, flows=frozenset({"plant"})), loop.time, 5.0))
+    loop.report(Round(Findings({key: symptom}, flows=frozenset({"plant"})), loop.time, 5.0))
     (action,) = loop.incident.actions
     assert (action.state == "proposed") == bool(REVIEW[remedy][0])
     assert ("This would lose" in action.sentence) == bool(REVIEW[remedy][0])
@@ -200,7 +200,7 @@ async def test_the_inventory_names_what_a_restart_does_not_bring_back(plant):
     await plant.service.send("plant", "busy", {})
     await plant.service.send("plant", "n", {"payload": 1})
     await until(plant.outputs)
-    inventory = await ask_copy(plant.service, "plant", "heal.inventory")
+    inventory = await ask_replica(plant.service, "plant", "heal.inventory")
     expected = {id: text for id, (_, _, text) in VARIABLES.items()} | {
         "start": "startup code",
         "once": "fires at startup",

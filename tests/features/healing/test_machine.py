@@ -8,7 +8,7 @@ from rounds import Loop, flow, working
 from vgd_kernel.features.healing.forecasts import Forecast
 from vgd_kernel.features.healing.incidents import Incident
 from vgd_kernel.features.healing.machine import Apply, Undone
-from vgd_kernel.features.healing.predicting import Outlook
+from vgd_kernel.features.healing.outlook import Outlook
 from vgd_kernel.features.healing.readings import CircuitReading, WorkerReading
 from vgd_kernel.model.trends import Trend
 
@@ -40,7 +40,7 @@ def test_a_remedy_that_is_approved_after_the_errors_ended_gets_no_credit():
     loop = working()
     loop.play(3, flow(failing=1.0, cause="unknown"))
     loop.play(1, WELL)
-    loop.tell(Apply(loop.incident.actions[0].id, "ada", loop.time))
+    loop.report(Apply(loop.incident.actions[0].id, "ada", loop.time))
     loop.play(3, WELL)
     assert loop.states()["restart_node"] == "unknown"
 
@@ -56,7 +56,7 @@ def test_scaling_helped_only_if_the_load_stayed(messages, outcome):
 def test_an_open_circuit_gets_no_credit_for_a_service_that_came_back():
     loop = working()
     loop.play(3, flow(copy={"circuits": [CircuitReading("n", "http://erp", 50, 0, True)]}))
-    loop.tell(Apply(loop.incident.actions[0].id, "ada", loop.time))
+    loop.report(Apply(loop.incident.actions[0].id, "ada", loop.time))
     loop.play(3, WELL)
     assert loop.states()["open_circuit"] == "unknown"
     assert "the problem resolved on its own" in loop.done[0].sentence
@@ -99,7 +99,7 @@ def test_after_two_remedies_in_an_hour_a_person_is_asked_and_may_approve():
     assert loop.play(9, STUCK) == []
     assert len(loop.done) == 2
     assert loop.incident.needs_person == "the limit of 2 remedies per hour has been reached"
-    loop.tell(Apply(loop.incident.actions[0].id, "ada", loop.time))
+    loop.report(Apply(loop.incident.actions[0].id, "ada", loop.time))
     assert loop.done[-1].by == "ada"
 
 
@@ -139,7 +139,7 @@ def test_what_a_person_has_undone_is_not_done_again():
     loop = working()
     loop.play(3, flow(failing=0.5, revision=2, last_good=1))
     loop.play(4, flow(revision=3))
-    loop.tell(Undone(loop.done[0].id, "ada", loop.time))
+    loop.report(Undone(loop.done[0].id, "ada", loop.time))
     assert loop.play(HOUR + 9, flow(failing=0.5, revision=4, last_good=3)) == []
     assert loop.incident.needs_person == "a user undid this within the last day"
 
@@ -210,7 +210,7 @@ def test_a_planned_restart_does_not_happen_when_it_is(why):
     loop.outlook = leaking(600)
     loop.play(2, WELL)
     if why == "called off":
-        loop.tell(Undone(loop.incident.actions[0].id, "ada", loop.time))
+        loop.report(Undone(loop.incident.actions[0].id, "ada", loop.time))
     else:
         loop.outlook = Outlook()
     assert loop.play(HOUR, WELL) == []

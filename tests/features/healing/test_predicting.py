@@ -6,9 +6,8 @@ from contextlib import closing
 
 import pytest
 
-from vgd_kernel.features.healing.capacity import Use, capacity
-from vgd_kernel.features.healing.forecasts import DAY_S, rising, until_quiet_s
-from vgd_kernel.features.healing.predicting import SERIES, TRAFFIC, look_ahead
+from vgd_kernel.features.healing.forecasts import DAY_S, Usage, capacity, rising, until_quiet_s
+from vgd_kernel.features.healing.outlook import SERIES, TRAFFIC, look_ahead
 from vgd_kernel.features.monitoring.series.store import SeriesStore, series_key
 from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 
@@ -79,7 +78,7 @@ def uses(days, growth_a_day):
         wave = [0.8 + 0.2 * math.cos(hour / 12 * math.pi) for hour in hours]
         return {NOW - h * HOUR_S: (today - growth * (h // 24)) * wave[h] for h in hours}
 
-    return [Use("memory", levels(100, growth_a_day), 230), Use("cpu", levels(0.2, 0), 1.8)]
+    return [Usage("memory", levels(100, growth_a_day), 230), Usage("cpu", levels(0.2, 0), 1.8)]
 
 
 @pytest.mark.parametrize(

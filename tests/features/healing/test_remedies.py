@@ -6,7 +6,7 @@ import pytest
 from waiting import until, until_value
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
-from vgd_kernel.features.healing.monitor import ask_copy
+from vgd_kernel.features.healing.monitor import ask_replica
 from vgd_kernel.features.healing.questions import RunRepairs
 from vgd_kernel.model.errors import FlowError
 
@@ -151,7 +151,7 @@ async def test_a_limit_is_raised_and_sources_are_paused_until_that_is_undone(pla
     await plant.deploy([*flow(tab={"vgd": {"queue": {"limit": 50}}}), source, *other_tab])
 
     async def limit():
-        tabs = (await ask_copy(plant.service, "plant", "heal.report"))["tabs"]
+        tabs = (await ask_replica(plant.service, "plant", "heal.report"))["tabs"]
         return next(tab["limit"] for tab in tabs if tab["id"] == "t")
 
     async def received(node):
@@ -178,7 +178,7 @@ async def test_copies_are_restarted_moved_and_scaled_and_workers_added_and_repla
         return [worker["name"] for worker in plant.service.workers()["workers"]]
 
     async def run_id():
-        return (await ask_copy(plant.service, "plant", "heal.report"))["run"]
+        return (await ask_replica(plant.service, "plant", "heal.report"))["run"]
 
     home, first_run = plant.state["worker"], await run_id()
     rehearsal = await plant.healing.request("plant", "move_copy", by="ada", dry_run=True)

@@ -12,7 +12,12 @@ from dataclasses import dataclass, field
 from vgd_kernel.features.healing import steps
 from vgd_kernel.features.healing.error_rates import ErrorRates, Failing
 from vgd_kernel.features.healing.incidents import Key, Kind, Step, Subject, Symptom
-from vgd_kernel.features.healing.readings import CopyReading, FlowReading, LastFailure, Observation
+from vgd_kernel.features.healing.readings import (
+    FlowReading,
+    LastFailure,
+    Observation,
+    ReplicaReading,
+)
 
 ROUNDS = 3
 
@@ -102,18 +107,18 @@ class Analysis:
             memory.errors.begin_revision()
         silent = [copy for copy in flow.copies if copy.nodes is None]
         # some devices of a group are always offline or metered; they hide only their own symptoms
-        is_group_heard = any(copy.device and copy.nodes is not None for copy in flow.copies)
-        if any(not (copy.device and is_group_heard) for copy in silent):
+        is_group_online = any(copy.device and copy.nodes is not None for copy in flow.copies)
+        if any(not (copy.device and is_group_online) for copy in silent):
             self._findings.unmeasured.add(Subject(flow.name))
         memory.shown = {copy.id: memory.shown.get(copy.id, set()) for copy in silent}
         self._findings.unmeasured.update(*(memory.shown[c.id] for c in silent if c.device))
         for copy in flow.copies:
-            for symptom in self._of_copy(flow, copy, seen, memory):
+            for symptom in self._of_replica(flow, copy, seen, memory):
                 memory.shown.setdefault(copy.id, set()).add(symptom.key)
                 yield symptom
 
-    def _of_copy(
-        self, flow: FlowReading, copy: CopyReading, seen: Observation, memory: _Memory
+    def _of_replica(
+        self, flow: FlowReading, copy: ReplicaReading, seen: Observation, memory: _Memory
     ) -> Iterator[Symptom]:
         if copy.has_failed:
             yield _failed(flow, copy)
@@ -129,7 +134,9 @@ class Analysis:
             clause = f'node "{label}" failed ({error})'
             yield Symptom(_key(flow, "poison"), clause, (steps.set_aside(),))
 
-    def _errors(self, flow: FlowReading, copy: CopyReading, rates: ErrorRates) -> Iterator[Symptom]:
+    def _errors(
+        self, flow: FlowReading, copy: ReplicaReading, rates: ErrorRates
+    ) -> Iterator[Symptom]:
         callers = {circuit.node for circuit in copy.circuits if circuit.failures or circuit.is_open}
         # a config node's connection fails in the nodes that use it, whichever these are
         is_shared = any(node not in (copy.nodes or {}) or _is_idle(copy, node) for node in callers)
@@ -150,7 +157,7 @@ class Analysis:
             elif failing is not None and id not in callers and not is_shared:
                 yield _stuck(flow, copy, id, failing)
 
-    def _connections(self, flow: FlowReading, copy: CopyReading) -> Iterator[Symptom]:
+    def _connections(self, flow: FlowReading, copy: ReplicaReading) -> Iterator[Symptom]:
         for circuit in copy.circuits:
             is_piling = circuit.failures >= FAILED_CALLS / 4 and circuit.waiting >= PILED_CALLS
             if not (circuit.is_open or is_piling or circuit.failures >= FAILED_CALLS):
@@ -162,13 +169,11 @@ class Analysis:
             yield Symptom(
                 key,
                 f"{circuit.target} has not responded to {circuit.failures:,} consecutive calls",
-                steps.those_that_apply(
-                    None if circuit.is_open else opening, steps.pause_source(copy)
-                ),
+                steps.applicable(None if circuit.is_open else opening, steps.pause_source(copy)),
             )
 
     def _backlog(
-        self, flow: FlowReading, copy: CopyReading, seen: Observation
+        self, flow: FlowReading, copy: ReplicaReading, seen: Observation
     ) -> Iterator[Symptom]:
         key = _key(flow, "backlog", copy.id)
         if copy.fullness is None:
@@ -178,16 +183,16 @@ class Analysis:
             yield Symptom(
                 key,
                 f'the queue of "{copy.id}" remains at {share} of its limit',
-                steps.those_that_apply(
+                steps.applicable(
                     steps.scale(copy, seen),
-                    _away_from_neighbours(copy, seen),
+                    _move_if_crowded(copy, seen),
                     steps.raise_limit(copy),
                     steps.pause_source(copy),
                 ),
             )
 
     def _slow(
-        self, flow: FlowReading, copy: CopyReading, seen: Observation, memory: _Memory
+        self, flow: FlowReading, copy: ReplicaReading, seen: Observation, memory: _Memory
     ) -> Iterator[Symptom]:
         key, p99_s = _key(flow, "slow", copy.id), copy.p99_s
         if p99_s is None:
@@ -205,7 +210,7 @@ class Analysis:
                 key,
                 f'the slowest messages of "{copy.id}" take {p99_s * 1000:,.0f} ms in a node '
                 f"instead of {usual_s * 1000:,.0f} ms",
-                steps.those_that_apply(_away_from_neighbours(copy, seen), steps.restart_copy(copy)),
+                steps.applicable(_move_if_crowded(copy, seen), steps.restart_copy(copy)),
             )
 
     def _crowded(self, seen: Observation) -> Iterator[Symptom]:
@@ -228,20 +233,20 @@ class Analysis:
 def _growth(worker: str, seen: Observation) -> tuple[Step, ...]:
     """Propose another worker, unless the cluster's autoscaler may add one."""
     step = None if seen.may_grow else steps.add_worker(seen.workers[worker], seen)
-    return steps.those_that_apply(step)
+    return steps.applicable(step)
 
 
-def _away_from_neighbours(copy: CopyReading, seen: Observation) -> Step | None:
+def _move_if_crowded(copy: ReplicaReading, seen: Observation) -> Step | None:
     worker = seen.workers.get(copy.worker)
     is_crowded = worker is not None and (worker.load or 0.0) - copy.busy_cores >= CROWDED / 2
     return steps.move_copy(copy, seen) if is_crowded else None
 
 
-def _is_idle(copy: CopyReading, node: str) -> bool:
+def _is_idle(copy: ReplicaReading, node: str) -> bool:
     return copy.nodes is not None and not copy.nodes[node].messages
 
 
-def _failed(flow: FlowReading, copy: CopyReading) -> Symptom:
+def _failed(flow: FlowReading, copy: ReplicaReading) -> Symptom:
     # another start would crash more workers, with everything else that runs there
     what = "kept crashing its workers" if flow.ends_workers else "failed to start"
     if copy.device:
@@ -250,21 +255,21 @@ def _failed(flow: FlowReading, copy: CopyReading) -> Symptom:
     return Symptom(
         _key(flow, "failed"),
         f"revision {flow.revision} {what}",
-        steps.those_that_apply(
+        steps.applicable(
             steps.roll_back(flow, is_safe=flow.ends_workers), steps.restart_copy(copy)
         ),
     )
 
 
-def _regression(flow: FlowReading, copy: CopyReading, node: str, failing: Failing) -> Symptom:
+def _regression(flow: FlowReading, copy: ReplicaReading, node: str, failing: Failing) -> Symptom:
     return Symptom(
         _key(flow, "regression", node),
         f"since revision {flow.revision}, {_fails(copy, node, failing)}",
-        steps.those_that_apply(steps.roll_back(flow, is_safe=True)),
+        steps.applicable(steps.roll_back(flow, is_safe=True)),
     )
 
 
-def _stuck(flow: FlowReading, copy: CopyReading, node: str, failing: Failing) -> Symptom:
+def _stuck(flow: FlowReading, copy: ReplicaReading, node: str, failing: Failing) -> Symptom:
     """A node counts as sick only when it fails on every message, and on a broken resource."""
     assert copy.nodes is not None, "only measured nodes fail"
     key, cause = _key(flow, "errors", node), copy.nodes[node].cause
@@ -275,7 +280,7 @@ def _stuck(flow: FlowReading, copy: CopyReading, node: str, failing: Failing) ->
     return Symptom(
         key,
         _fails(copy, node, failing),
-        steps.those_that_apply(
+        steps.applicable(
             steps.restart_node(copy, node, is_safe=is_sick),
             steps.restart_copy(copy, is_safe=is_sick),
             steps.reset_node(copy, node),
@@ -284,7 +289,7 @@ def _stuck(flow: FlowReading, copy: CopyReading, node: str, failing: Failing) ->
     )
 
 
-def _fails(copy: CopyReading, node: str, failing: Failing) -> str:
+def _fails(copy: ReplicaReading, node: str, failing: Failing) -> str:
     assert copy.nodes is not None, "only measured nodes fail"
     reading = copy.nodes[node]
     error = f" ({reading.error})" if reading.error else ""

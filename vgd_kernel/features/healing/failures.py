@@ -21,10 +21,10 @@ from vgd_kernel.services.dead_letters import dead_letter
 
 Json = dict[str, Any]
 
-MOST_HELD, MOST_HELD_BYTES = 10_000, 64_000_000
+MAX_HELD, MAX_HELD_BYTES = 10_000, 64_000_000
 """Limits of the dead letters that wait on a worker; the server fetches them every 5 s."""
 
-TAKEN_AT_ONCE, TAKEN_BYTES = 500, 4_000_000
+BATCH_SIZE, BATCH_BYTES = 500, 4_000_000
 
 RARE = 0.1
 """A node that fails on a larger share of its messages is at fault itself, or does so on purpose."""
@@ -52,7 +52,7 @@ class Failures:
         self._poison: list[str] | None = None  # node and error of a failure that is rare
         self._failed: set[str] = set()  # since the last report
 
-    def hear(
+    def record(
         self, node: str, author: str, error: str | BaseException, msg: Message, is_caught: bool
     ) -> None:
         """Record an error; see `vgd_kernel.engine.reports.OnError`."""
@@ -74,7 +74,7 @@ class Failures:
     def _hold(
         self, node: str, author: str, error: str | BaseException, msg: Message, **more: bool
     ) -> None:
-        if len(self._letters) >= MOST_HELD or self._bytes >= MOST_HELD_BYTES:
+        if len(self._letters) >= MAX_HELD or self._bytes >= MAX_HELD_BYTES:
             self._on_lost()
             return
         letter = dead_letter(node, author, error, msg) | more
@@ -102,14 +102,14 @@ class Failures:
         poison, self._poison = self._poison, None
         return {"errors": errors, "poison": poison}
 
-    def letters(self, stored: Collection[str] = (), most: int = TAKEN_AT_ONCE) -> list[Json]:
+    def letters(self, stored: Collection[str] = (), most: int = BATCH_SIZE) -> list[Json]:
         """Drop the dead letters with the keys ``stored``, and return the next ones."""
         keys = set(stored)
         while self._letters and self._letters[0]["key"] in keys:
             self._bytes -= self._letters.popleft()["bytes"]
-        oldest = list(islice(self._letters, min(most, TAKEN_AT_ONCE)))
+        oldest = list(islice(self._letters, min(most, BATCH_SIZE)))
         sizes = accumulate(letter["bytes"] for letter in oldest)
-        return oldest[: max(1, sum(size <= TAKEN_BYTES for size in sizes))]
+        return oldest[: max(1, sum(size <= BATCH_BYTES for size in sizes))]
 
     def take(self) -> list[Json]:
         """Remove and return some dead letters, for an old server that does not confirm them."""

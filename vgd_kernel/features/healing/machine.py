@@ -29,13 +29,13 @@ from vgd_kernel.features.healing.incidents import (
     Json,
     Key,
     Kind,
+    Outcome,
     State,
     Step,
     Subject,
     Symptom,
     losses_text,
 )
-from vgd_kernel.features.healing.outcomes import CONTAINING, Baseline, outcome_of
 from vgd_kernel.features.healing.readings import LastFailure
 from vgd_kernel.features.healing.settings import HealingSettings
 
@@ -51,7 +51,7 @@ SLOW_KINDS: dict[Kind, float] = {"poison": 600.0, "memory": 1800.0, "disk": 1800
 UNMEASURED_S = 3600.0
 """An incident without measurements for this long is closed without an outcome."""
 
-MOST_INCIDENTS = 2000
+MAX_INCIDENTS = 2000
 
 
 @dataclass(frozen=True, slots=True)
@@ -213,7 +213,7 @@ class Healer:
                 self._failures[key] = failure
         for key, incident in tuple(self.open.items()):
             if key not in findings.symptoms:
-                yield from self._fade(incident, findings, elapsed_s)
+                yield from self._close_if_gone(incident, findings, elapsed_s)
         for key, symptom in findings.symptoms.items():
             self._gone_s.pop(key, None)
             self._unmeasured_s.pop(key, None)
@@ -227,14 +227,16 @@ class Healer:
     def _begin(self, key: Key, clause: str) -> Incident:
         incident = Incident(next(reversed(self.incidents), 0) + 1, key, clause, self._time)
         self.incidents[incident.id] = incident
-        if len(self.incidents) > MOST_INCIDENTS:
+        if len(self.incidents) > MAX_INCIDENTS:
             oldest = next((i for i in self.incidents.values() if i.closed is not None), None)
             if oldest is not None:
                 del self.incidents[oldest.id]
                 self._history = [pair for pair in self._history if pair[0] is not oldest]
         return incident
 
-    def _fade(self, incident: Incident, findings: Findings, elapsed_s: float) -> Iterator[Effect]:
+    def _close_if_gone(
+        self, incident: Incident, findings: Findings, elapsed_s: float
+    ) -> Iterator[Effect]:
         """Close an incident whose symptom has been gone, or unmeasured, for long enough."""
         key = incident.key
         is_measured = findings.unmeasured.isdisjoint((key, key.subject))
@@ -289,7 +291,7 @@ class Healer:
             action = next((a for a in incident.actions if a.step.remedy == step.remedy), None)
             if mode != "ask" and not why:
                 yield from self._take(incident, step, action, mode)
-                yield from self._ask(incident, "")
+                yield from self._set_attention(incident, "")
                 return
             waits_for = waits_for or why or "a remedy is waiting for approval"
             if action is None or action.state != "proposed":
@@ -299,7 +301,7 @@ class Healer:
             action.step = step  # a revision or a worker may have changed since
         is_contained = bool(taken & CONTAINING) and key.kind == "poison"
         why = waits_for or symptom.advice or "no remedies are left"
-        yield from self._ask(incident, "" if is_contained else why)
+        yield from self._set_attention(incident, "" if is_contained else why)
 
     def mode_of(self, flow: str, step: Step) -> Mode:
         """Return what the rules say of a step."""
@@ -327,7 +329,7 @@ class Healer:
             action.step, action.reason = step, incident.clause
             yield from self._run(incident, action, LOOP)
 
-    def _ask(self, incident: Incident, why: str) -> Iterator[Effect]:
+    def _set_attention(self, incident: Incident, why: str) -> Iterator[Effect]:
         if incident.needs_person != why:
             incident.needs_person = why
             yield Changed(incident)
@@ -376,3 +378,80 @@ class Healer:
 def asked_by(user: str) -> str:
     """Return the reason for an action that a user requested."""
     return f"{user} requested it"
+
+
+CONTAINING = frozenset({"open_circuit", "pause_source", "set_aside"})
+"""Remedies that limit the harm without fixing the cause."""
+
+SAME_LOAD = 0.8
+"""With less of the traffic than this, the lower load explains a recovery."""
+
+PROMPT_S = 10.0
+"""Slowness that outlasts a remedy by more ended for another reason."""
+
+_SETTLE_S = {"roll_back": 5.0}
+"""Time from the end of an action until the replicas have followed it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Baseline:
+    """The state when an action started, for deciding whether it helped.
+
+    Attributes:
+        time: Seconds since 1970.
+        was_present: The last round showed the symptom.
+        traffic: Messages per second in the nodes of its subject.
+    """
+
+    time: float
+    was_present: bool
+    traffic: float
+
+
+def outcome_of(
+    kind: Kind,
+    action: Action,
+    before: Baseline | None,
+    *,
+    traffic: float,
+    lasted_s: float,
+    failure: LastFailure | None,
+) -> tuple[Outcome, str]:
+    """Return the outcome of an action whose symptom is gone, and why it is not *helped*.
+
+    Args:
+        kind: The symptom's kind.
+        action: The finished action.
+        before: None if another server applied it.
+        traffic: The current traffic, as in `Baseline`.
+        lasted_s: How long the symptom persisted after the action.
+        failure: The node's last failure, for symptoms that are errors.
+    """
+    if action.step.remedy in CONTAINING:
+        return "unknown", "" if kind == "poison" else "the problem resolved on its own"
+    if before is None:
+        return "unknown", ""
+    if not before.was_present:
+        return "unknown", "the problem was already resolving"
+    if kind in ("errors", "regression"):
+        return _of_errors(kind, action, before, failure)
+    if kind in ("backlog", "slow", "crowded", "cpu") and traffic < SAME_LOAD * before.traffic:
+        return "unknown", "the load dropped at the same time"
+    if kind == "slow" and lasted_s > PROMPT_S:
+        return "no_help", "the problem resolved on its own later"
+    return "helped", ""
+
+
+def _of_errors(
+    kind: Kind, action: Action, before: Baseline, failure: LastFailure | None
+) -> tuple[Outcome, str]:
+    """A remedy helped if the errors continued until it started, and none came after it."""
+    if failure is None:
+        return "unknown", ""
+    if failure.time > action.time + _SETTLE_S.get(action.step.remedy, 0.0):
+        return "no_help", "the errors stopped on their own later"
+    if failure.time < before.time - max(1.0, 3 * failure.interval_s):
+        return "unknown", "the errors may have stopped before it"
+    if kind == "errors" and failure.cause == "input":
+        return "unknown", "the input may have recovered"
+    return "helped", ""

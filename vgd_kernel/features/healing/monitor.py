@@ -17,11 +17,11 @@ from vgd_kernel.features.healing.analysis import FULL
 from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.readings import (
     CircuitReading,
-    CopyReading,
     FlowReading,
     LastFailure,
     NodeReading,
     Observation,
+    ReplicaReading,
     TabReading,
     WorkerReading,
 )
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 ANSWER_LIMIT_S = 3.0
 
-LEAST_TIMED = 20
+MIN_TIMED = 20
 """Minimum messages in a round for a meaningful p99."""
 
 PROVEN_S = 3600.0
@@ -46,7 +46,7 @@ _SETTLED = frozenset({"passed", "accepted"})
 logger = logging.getLogger(__name__)
 
 
-async def ask_copy(deployments: Deployments, id: str, question: str, **args: Any) -> Any:
+async def ask_replica(deployments: Deployments, id: str, question: str, **args: Any) -> Any:
     """Send a request to the run of one replica.
 
     Raises:
@@ -119,7 +119,7 @@ class Monitor:
     async def _report(self, copy: str) -> Json | None:
         try:
             async with asyncio.timeout(ANSWER_LIMIT_S):
-                report = await ask_copy(self._deployments, copy, "heal.report")
+                report = await ask_replica(self._deployments, copy, "heal.report")
                 return {**report, "time": self._clock()}
         except (VgdError, TimeoutError) as error:  # also a worker of a version without healing
             logger.debug("%s did not report: %r", copy, error)
@@ -146,18 +146,18 @@ class Monitor:
 
     def _copy(
         self, item: Item, copy: Copy, snapshot: Snapshot, reports: Mapping[str, Json | None]
-    ) -> CopyReading:
+    ) -> ReplicaReading:
         card = self._deployments.controller.machine.workers.get(copy.address)
         labels = {"flow": item.name, "copy": copy.id, "revision": str(item.revision)}
         report = reports.get(copy.id) or {}
         is_measured = snapshot.total("vgd_flow_messages_total", **labels) is not None
         is_silent = (copy.id in reports and not report) or self._is_metered(copy)
         buckets = snapshot.buckets("vgd_flow_latency_seconds", **labels)
-        is_timed = max(buckets.values(), default=0) >= LEAST_TIMED
+        is_timed = max(buckets.values(), default=0) >= MIN_TIMED
         nodes = None
         if is_measured and not is_silent:
             nodes = _nodes(snapshot, labels, self._grown, self._uncaught(copy.id, report))
-        return CopyReading(
+        return ReplicaReading(
             copy.id,
             worker=card.name if card else "",
             has_failed=copy.phase == "failed",

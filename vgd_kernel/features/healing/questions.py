@@ -13,7 +13,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services import exact
 from vgd_kernel.services.inspection import Ask, Inspection
 
-MOST_CIRCUITS = 50
+MAX_CIRCUITS = 50
 """Maximum circuits in the report of one run, the worst first."""
 
 
@@ -29,7 +29,7 @@ class RunRepairs:
         # other runs are not healed, and their messages are not fetched
         if run.custody.is_available:
             self._failures = Failures(run.custody.dead_letters, run.custody.count_lost)
-            run.repairs.on_error(self._failures.hear)
+            run.repairs.on_error(self._failures.record)
 
     def questions(self) -> Mapping[str, Ask]:
         """Return the request handlers by name."""
@@ -60,7 +60,7 @@ class RunRepairs:
         return {
             "run": run.id,
             "tabs": run.repairs.tabs(),
-            "circuits": connections[:MOST_CIRCUITS],
+            "circuits": connections[:MAX_CIRCUITS],
             **self._failures.report(run.counters()),
         }
 

@@ -86,7 +86,7 @@ class CircuitReading:
 
 
 @dataclass(frozen=True, slots=True)
-class CopyReading:
+class ReplicaReading:
     """The measurements of a replica.
 
     Attributes:
@@ -134,7 +134,7 @@ class FlowReading:
 
     name: str
     revision: int
-    copies: Sequence[CopyReading]
+    copies: Sequence[ReplicaReading]
     last_good: int | None = None
     is_settled: bool = False
     is_rolling: bool = False
@@ -170,7 +170,7 @@ class Observation:
     workers: Mapping[str, WorkerReading] = field(default_factory=dict)
     may_grow: bool = False
 
-    def copies_on(self, worker: str) -> list[tuple[FlowReading, CopyReading]]:
+    def copies_on(self, worker: str) -> list[tuple[FlowReading, ReplicaReading]]:
         """Return what runs on a worker, the busiest first."""
         hosted = [(f, c) for f in self.flows.values() for c in f.copies if c.worker == worker]
         return sorted(hosted, key=lambda pair: -pair[1].busy_cores)

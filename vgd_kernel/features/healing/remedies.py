@@ -10,11 +10,11 @@ from vgd_kernel.features.deployments.control.machine_events import Drain, Restar
 from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.healing.incidents import Action, Json
-from vgd_kernel.features.healing.monitor import ask_copy
+from vgd_kernel.features.healing.monitor import ask_replica
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
-    from vgd_kernel.features.healing.quarantine import Quarantine
+    from vgd_kernel.features.healing.dead_letters import DeadLetterQueues
     from vgd_kernel.services.cluster.card import WorkerCard
 
 WAIT_S = 25.0
@@ -24,7 +24,7 @@ WAIT_S = 25.0
 class Remedies:
     """Applies and undoes remedies. Every method raises a `VgdError` if it cannot."""
 
-    def __init__(self, deployments: Deployments, quarantine: Quarantine) -> None:
+    def __init__(self, deployments: Deployments, quarantine: DeadLetterQueues) -> None:
         self._deployments = deployments
         self._quarantine = quarantine
         self._controller = deployments.controller
@@ -75,7 +75,7 @@ class Remedies:
                 assert_never(step.remedy)
         return {}
 
-    async def take_back(self, flow: str, action: Action, by: str) -> None:
+    async def undo(self, flow: str, action: Action, by: str) -> None:
         """Undo an action; a restart leaves nothing to undo."""
         step, args = action.step, action.step.args
         self._leave_rollout(flow)
@@ -121,7 +121,7 @@ class Remedies:
             )
 
     async def _ask(self, copy: str, question: str, **args: object) -> None:
-        await ask_copy(self._deployments, copy, question, **args)
+        await ask_replica(self._deployments, copy, question, **args)
 
     async def _switch(self, action: Action, *, is_open: bool) -> None:
         args, target = action.step.args, action.step.target
@@ -180,12 +180,12 @@ class Remedies:
             self._deployments.cluster.end(card)
 
 
-async def _until(claim: Callable[[], bool], complaint: str) -> None:
+async def _until(condition: Callable[[], bool], problem: str) -> None:
     try:
         async with asyncio.timeout(WAIT_S):
-            while not claim():  # noqa: ASYNC110 - the state machine has no events for this
+            while not condition():  # noqa: ASYNC110 - the state machine has no events for this
                 await asyncio.sleep(0.02)
     except TimeoutError:
         raise DeploymentStateError(
-            f"{complaint} within {WAIT_S:g} s. Check the workers' logs."
+            f"{problem} within {WAIT_S:g} s. Check the workers' logs."
         ) from None

@@ -41,7 +41,7 @@ class ResendBody(Body):
     node: str = ""
 
 
-class _Treating(VGDHandler):
+class _RemedyHandler(VGDHandler):
     async def check(self, remedy: str) -> None:
         """Require ``workers:change`` for a remedy that starts or stops workers."""
         if remedy in _OF_WORKERS and not await has_permission(self, "workers:change"):
@@ -58,7 +58,7 @@ class HealingHandler(VGDHandler):
         self.answer((await self.platform())[Healing].overview(since=since, flow=flow))
 
 
-class ActionsHandler(_Treating):
+class ActionsHandler(_RemedyHandler):
     """``/healing/actions``."""
 
     @allowed("deployments:change")
@@ -74,7 +74,7 @@ class ActionsHandler(_Treating):
         )
 
 
-class ApplyHandler(_Treating):
+class ApplyHandler(_RemedyHandler):
     """``/healing/actions/{action}/apply``."""
 
     @allowed("deployments:change")
@@ -85,7 +85,7 @@ class ApplyHandler(_Treating):
         self.answer(await healing.apply(action, by=self.user))
 
 
-class UndoHandler(_Treating):
+class UndoHandler(_RemedyHandler):
     """``/healing/actions/{action}/undo``."""
 
     @allowed("deployments:change")
@@ -96,7 +96,7 @@ class UndoHandler(_Treating):
         self.answer(await healing.undo(action, by=self.user))
 
 
-class RulesHandler(_Treating):
+class RulesHandler(_RemedyHandler):
     """``/healing/rules``."""
 
     @allowed("deployments:change")
@@ -109,7 +109,7 @@ class RulesHandler(_Treating):
         self.answer({"rules": await healing.set_rule(body.flow, body.remedy, mode, by=self.user)})
 
 
-class SetAsideHandler(VGDHandler):
+class DeadLettersHandler(VGDHandler):
     """``/deployments/{name}/set-aside``."""
 
     @allowed("deployments:read")
@@ -118,7 +118,7 @@ class SetAsideHandler(VGDHandler):
         self.answer({"messages": await (await self.platform())[Healing].quarantine.messages(name)})
 
 
-class SetAsideMessageHandler(VGDHandler):
+class DeadLetterHandler(VGDHandler):
     """``/deployments/{name}/set-aside/{message}``."""
 
     @allowed("deployments:run")
@@ -144,6 +144,6 @@ ROUTES = [
     ("/healing/actions/{action}/apply", ApplyHandler),
     ("/healing/actions/{action}/undo", UndoHandler),
     ("/healing/rules", RulesHandler),
-    ("/deployments/{name}/set-aside", SetAsideHandler),
-    ("/deployments/{name}/set-aside/{message}", SetAsideMessageHandler),
+    ("/deployments/{name}/set-aside", DeadLettersHandler),
+    ("/deployments/{name}/set-aside/{message}", DeadLetterHandler),
 ]

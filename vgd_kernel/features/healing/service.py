@@ -18,18 +18,18 @@ from typing import TYPE_CHECKING
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.healing import machine, steps
 from vgd_kernel.features.healing.analysis import Analysis
-from vgd_kernel.features.healing.assessing import Assessment
-from vgd_kernel.features.healing.by_hand import choose
+from vgd_kernel.features.healing.assessment import Assessment
+from vgd_kernel.features.healing.dead_letters import DeadLetterQueues
 from vgd_kernel.features.healing.guards import ANY, Mode
 from vgd_kernel.features.healing.incidents import Action, Incident, Json, Remedy, Subject
 from vgd_kernel.features.healing.losses import assessed, losses_of
 from vgd_kernel.features.healing.monitor import Monitor
-from vgd_kernel.features.healing.predicting import SERIES, Outlook, add_predictions, look_ahead
-from vgd_kernel.features.healing.quarantine import Quarantine
+from vgd_kernel.features.healing.outlook import SERIES, Outlook, add_predictions, look_ahead
 from vgd_kernel.features.healing.readings import Observation
 from vgd_kernel.features.healing.remedies import Remedies
+from vgd_kernel.features.healing.reporter import Alerts, IncidentReporter
 from vgd_kernel.features.healing.settings import HealingSettings
-from vgd_kernel.features.healing.telling import Alerts, Teller
+from vgd_kernel.features.healing.steps import choose
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 from vgd_kernel.system.tasks import TaskSet
@@ -80,9 +80,9 @@ class Healing:
         self._monitor = Monitor(deployments, most_workers=most_workers, clock=clock)
         self._analysis = Analysis()
         self._healer = machine.Healer(settings)
-        self.quarantine = Quarantine(deployments, tables, states)
+        self.quarantine = DeadLetterQueues(deployments, tables, states)
         self._remedies = Remedies(deployments, self.quarantine)
-        self._teller = Teller(deployments, alerts, self.quarantine, clock)
+        self._reporter = IncidentReporter(deployments, alerts, self.quarantine, clock)
         self._tasks = TaskSet("healing")
         self._rules: list[Json] = []
         self._unsaved: dict[int, Incident] = {}
@@ -99,12 +99,12 @@ class Healing:
         await self._read_rules()
         await self.quarantine.count()
         for incident in self._healer.incidents.values():
-            self._teller.tell(incident)
-        self._deployments.remarks["healing"] = self._teller.remark
+            self._reporter.report(incident)
+        self._deployments.remarks["healing"] = self._reporter.remark
         if self._settings.healing != "off":
             self._collector.subscribe(self.look)
         else:
-            self._collector.subscribe(self._set_aside)
+            self._collector.subscribe(self._collect_dead_letters)
 
     async def close(self) -> None:
         """Cancel running remedies and save. Call it after the collector has stopped."""
@@ -123,7 +123,7 @@ class Healing:
         await Assessment(self._deployments, self._states, seen).complete(findings)
         self._post(machine.Round(findings, snapshot.time_s, snapshot.elapsed_s))
         await self._save()
-        await self._set_aside(snapshot)
+        await self._collect_dead_letters(snapshot)
 
     async def _look_ahead(self, snapshot: Snapshot) -> None:
         now, last, self._last_time = snapshot.time_s, self._last_time, snapshot.time_s
@@ -141,7 +141,7 @@ class Healing:
             except (sqlite3.Error, VgdError) as error:
                 logger.warning("No forecasts, because the time series cannot be read: %s", error)
 
-    async def _set_aside(self, snapshot: Snapshot) -> None:
+    async def _collect_dead_letters(self, snapshot: Snapshot) -> None:
         """Fetch the dead letters of all deployments, unless a rule disables that."""
 
         async def collect(flow: str) -> None:
@@ -163,7 +163,7 @@ class Healing:
         for effect in self._healer.handle(event):
             if isinstance(effect, machine.Changed):
                 self._unsaved[effect.incident.id] = effect.incident
-                self._teller.tell(effect.incident, effect.note)
+                self._reporter.report(effect.incident, effect.note)
             else:
                 work = self._carry_out(effect.incident.key.subject.flow, effect.action)
                 begun.append((effect.action, self._tasks.spawn(work)))
@@ -189,7 +189,7 @@ class Healing:
             rows = [incident.to_row() for incident in unsaved.values()]
             try:
                 await asyncio.to_thread(
-                    self._tables.put_incidents, rows, most=machine.MOST_INCIDENTS
+                    self._tables.put_incidents, rows, most=machine.MAX_INCIDENTS
                 )
             except sqlite3.Error as error:
                 logger.warning("Cannot store incidents: %s", error)
@@ -273,7 +273,7 @@ class Healing:
                 assessment = Assessment(self._deployments, self._states, await self._observe(flow))
                 facts = await assessment.facts(flow, action.step)
                 losses = losses_of(action.step, facts, is_undo=True)
-                await self._remedies.take_back(flow, action, by)
+                await self._remedies.undo(flow, action, by)
             self._post(machine.Undone(id, by, self._clock(), losses))
         await self._save()
         return action.to_json(is_open=False)

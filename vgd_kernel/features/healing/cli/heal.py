@@ -104,7 +104,7 @@ def run(arguments: argparse.Namespace) -> int:
             rules = client.set_healing_rule(verb, flow=arguments.flow, remedy=arguments.remedy)
             print_rows(rules, ("flow", "remedy", "mode", "by"), as_json=as_json)
         elif verb in ("messages", "resend", "drop"):
-            _treat_messages(client, arguments)
+            _manage_messages(client, arguments)
         else:
             action = _act(client, arguments)
             print(json.dumps(action) if as_json else _line(action))
@@ -120,10 +120,10 @@ def _act(client: Client, arguments: argparse.Namespace) -> dict[str, Any]:
     return act(arguments.action)
 
 
-def _treat_messages(client: Client, arguments: argparse.Namespace) -> None:
+def _manage_messages(client: Client, arguments: argparse.Namespace) -> None:
     name = arguments.name
     if arguments.verb == "resend":
-        client.resend(name, arguments.id, _mended(client, arguments), node=arguments.node)
+        client.resend(name, arguments.id, _replacement(client, arguments), node=arguments.node)
     elif arguments.verb == "drop":
         client.drop_set_aside(name, arguments.id)
     rows = client.set_aside(name)
@@ -141,7 +141,7 @@ def _treat_messages(client: Client, arguments: argparse.Namespace) -> None:
     print_rows(rows, ("id", "time", "node", "payload", "reason"), as_json=arguments.json)
 
 
-def _mended(client: Client, arguments: argparse.Namespace) -> dict[str, Any] | None:
+def _replacement(client: Client, arguments: argparse.Namespace) -> dict[str, Any] | None:
     if arguments.msg is None:
         return None
     try:

@@ -96,8 +96,8 @@ class Healing:
         """
         if msg is None and isinstance(message, Mapping) and message["is_whole"]:
             msg = message["msg"]
-        mended = None if msg is None else exact.write(msg)
-        self._server().resend(self.name, _id(message), mended, node=node)
+        replacement = None if msg is None else exact.write(msg)
+        self._server().resend(self.name, _id(message), replacement, node=node)
 
     def drop(self, message: int | Mapping[str, Any]) -> None:
         """Delete a message from the dead-letter queue."""

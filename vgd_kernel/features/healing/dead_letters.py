@@ -5,34 +5,38 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import defaultdict
+from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import compress
 from typing import TYPE_CHECKING
 
-from vgd_kernel.engine.custody import DEAD_LETTERS, RECEIPTS
-from vgd_kernel.engine.ledger import LOGS
+from vgd_kernel.engine.custody import DEAD_LETTERS, PENDING, RECEIPTS
+from vgd_kernel.engine.ledger import LOGS, Key
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
+from vgd_kernel.features.deployments.table_pieces import read_state
 from vgd_kernel.features.healing.incidents import Json
-from vgd_kernel.features.healing.leftovers import dead_letters_in
-from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_copy
+from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_replica
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
+from vgd_kernel.model.holding import group_in, loss_in, message_in
+from vgd_kernel.services.dead_letters import dead_letter
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
     from vgd_kernel.features.deployments.store.state import StateTable
     from vgd_kernel.features.healing.store import HealingTables
 
-MOST_MESSAGES = 10_000
+
+MAX_MESSAGES = 10_000
 """Limit for the dead-letter queue of one deployment."""
 
-MOST_BATCHES = 10
+MAX_BATCHES = 10
 """Batches per replica and round. Monitoring waits meanwhile, and failures may never stop."""
 
-ASKED_IN_TURN = 2
+MAX_SEQUENTIAL = 2
 """More replicas are first polled concurrently, because round trips would add up."""
 
 
-class Quarantine:
+class DeadLetterQueues:
     """The dead-letter queues of all deployments.
 
     Attributes:
@@ -60,13 +64,13 @@ class Quarantine:
         """
         async with self._locks[flow]:
             copies = [id for id in self._copies(flow) if not is_periodic or self._is_due(id)]
-            if len(copies) > ASKED_IN_TURN:
+            if len(copies) > MAX_SEQUENTIAL:
                 answers = await asyncio.gather(*map(self._may_have_letters, copies))
                 copies = list(compress(copies, answers))
             for copy in copies:
                 stored: list[str] = []
-                for _ in range(MOST_BATCHES):
-                    room = max(0, MOST_MESSAGES - self.counts.get(flow, 0))
+                for _ in range(MAX_BATCHES):
+                    room = max(0, MAX_MESSAGES - self.counts.get(flow, 0))
                     if not (letters := await self._fetch(flow, copy, stored, room)):
                         break
                     stored = [letter.pop("key", "") for letter in letters]
@@ -81,7 +85,7 @@ class Quarantine:
     async def _may_have_letters(self, copy: str) -> bool:
         try:
             async with asyncio.timeout(ANSWER_LIMIT_S):
-                return bool(await ask_copy(self._deployments, copy, "heal.letters", most=1))
+                return bool(await ask_replica(self._deployments, copy, "heal.letters", most=1))
         except (VgdError, TimeoutError) as error:
             return isinstance(error, FlowError)  # a worker of the previous release
 
@@ -122,7 +126,7 @@ class Quarantine:
             self._searched[copy.id] = mark
 
     async def _fetch(self, flow: str, copy: str, stored: list[str], room: int) -> list[Json]:
-        ask = partial(ask_copy, self._deployments, copy)
+        ask = partial(ask_replica, self._deployments, copy)
         with contextlib.suppress(VgdError, TimeoutError):  # it has ended, or is busy
             async with asyncio.timeout(ANSWER_LIMIT_S):
                 try:
@@ -132,7 +136,7 @@ class Quarantine:
         return []
 
     def _warn_if_full(self, flow: str) -> None:
-        if self.counts.get(flow, 0) < MOST_MESSAGES:
+        if self.counts.get(flow, 0) < MAX_MESSAGES:
             self._full.discard(flow)
         elif flow not in self._full:
             self._full.add(flow)
@@ -150,7 +154,7 @@ class Quarantine:
             sqlite3.Error: The store cannot be written.
         """
         async with self._locks[flow]:
-            if self.counts.get(flow, 0) >= MOST_MESSAGES:
+            if self.counts.get(flow, 0) >= MAX_MESSAGES:
                 return False
             await asyncio.to_thread(self._tables.add_messages, flow, messages)
             await self.count()
@@ -195,17 +199,17 @@ class Quarantine:
                     "plain data. Send a corrected message instead, or drop it."
                 )
             target = await self._deployments.node_id(flow, node) if node else row["node"]
-            await self._hand(flow, row["copy"], target, row["msg"] if mended is None else mended)
+            await self._deliver(flow, row["copy"], target, row["msg"] if mended is None else mended)
             await self._remove(id)
         return str(target if node else row["author"])
 
-    async def _hand(self, flow: str, own: str, node: str, msg: Json) -> None:
+    async def _deliver(self, flow: str, own: str, node: str, msg: Json) -> None:
         """Send a message to the replica that failed on it, or another one with the node."""
         copies = sorted(self._copies(flow), key=lambda copy: copy != own)
         if not copies:
             raise DeploymentStateError(f'"{flow}" is not running. Start it first.')
         for copy in copies:
-            if await ask_copy(self._deployments, copy, "heal.send", node=node, msg=msg):
+            if await ask_replica(self._deployments, copy, "heal.send", node=node, msg=msg):
                 return
         raise UnknownNodeError(
             f'Node "{node}" is no longer running. Choose another node for the message.'
@@ -234,3 +238,20 @@ class Quarantine:
                 "resent or dropped."
             )
         return rows[0]
+
+
+REASON = "The replica that held the message was removed by a deploy, a rollout or scaling."
+
+
+def dead_letters_in(values: Mapping[Key, bytes]) -> Iterator[Json]:
+    """Yield a dead letter for each message in the logs of a stopped replica's checkpoint."""
+    for name, pieces in (read_state(values) or {}).get("logs", {}).items():
+        for piece in pieces:
+            if name == DEAD_LETTERS:
+                yield piece
+            elif loss := loss_in(piece):
+                node = piece.get("node", name)
+                yield dead_letter(node, node, loss, {}) | {"is_whole": False}
+            elif (msg := message_in(piece) or group_in(piece)) is not None:
+                node = piece["node"] if name == PENDING else name
+                yield dead_letter(node, node, REASON, msg)

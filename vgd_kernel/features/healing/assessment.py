@@ -12,7 +12,7 @@ from vgd_kernel.engine.references import References
 from vgd_kernel.features.healing.incidents import Step
 from vgd_kernel.features.healing.inventory import Holding
 from vgd_kernel.features.healing.losses import RISKS, Facts, Inventory, assessed
-from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_copy
+from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_replica
 from vgd_kernel.model.errors import VgdError
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ class Assessment:
             return await self._saved(id)
         try:
             async with asyncio.timeout(ANSWER_LIMIT_S):
-                answer = await ask_copy(self._deployments, id, "heal.inventory")
+                answer = await ask_replica(self._deployments, id, "heal.inventory")
         except (VgdError, TimeoutError):
             return None
         return {node: Holding(**holding) for node, holding in answer.items()}

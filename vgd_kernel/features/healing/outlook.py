@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.features.healing import steps
 from vgd_kernel.features.healing.analysis import CROWDED, Findings
-from vgd_kernel.features.healing.capacity import Use, capacity
 from vgd_kernel.features.healing.forecasts import (
     DAY_S,
     POINTS,
@@ -17,7 +16,9 @@ from vgd_kernel.features.healing.forecasts import (
     WINDOWS,
     Forecast,
     Resource,
-    most_telling,
+    Usage,
+    capacity,
+    most_relevant,
     rising,
     until_quiet_s,
 )
@@ -78,7 +79,7 @@ def look_ahead(
                 doubtful.add(Key(Subject(worker=worker), resource))
             if limit is not None:
                 windows = _forecasts(series, resource, worker, limit, now=now, since=since)
-                forecasts += filter(None, [most_telling(list(windows))])
+                forecasts += filter(None, [most_relevant(list(windows))])
     leaking = [f for f in forecasts if f.resource == "memory" and f.is_urgent]
     traffic = _summed(series.read(TRAFFIC, {"flow": ""}, **_back(now, 7))) if leaking else {}
     quiet_in_s = {
@@ -121,16 +122,16 @@ def _forecasts(
                 yield Forecast(resource, worker, now, trend, limit, horizon_s)
 
 
-def _uses(series: SeriesStore, snapshot: Snapshot, one_per_host: Iterable[str]) -> Iterator[Use]:
+def _uses(series: SeriesStore, snapshot: Snapshot, one_per_host: Iterable[str]) -> Iterator[Usage]:
     now = snapshot.time_s
     used = snapshot.total("vgd_worker_memory_bytes")
     if used is None:
         return
     free = (snapshot.total("vgd_worker_memory_available_bytes", worker=w) for w in one_per_host)
     memory = _summed(series.read(SERIES["memory"], **_back(now, 30)))
-    yield Use("memory", memory | {now: used}, used + sum(filter(None, free)))
+    yield Usage("memory", memory | {now: used}, used + sum(filter(None, free)))
     cores = snapshot.total("vgd_worker_cpu_limit_cores") or 0.0
-    yield Use("cpu", _summed(series.read(SERIES["cpu"], **_back(now, 30))), cores * CROWDED)
+    yield Usage("cpu", _summed(series.read(SERIES["cpu"], **_back(now, 30))), cores * CROWDED)
 
 
 def _back(now: float, days: int) -> Json:
@@ -162,6 +163,6 @@ def _steps(forecast: Forecast, outlook: Outlook, seen: Observation) -> tuple[Ste
         delay_s = outlook.quiet_in_s.get(worker.name, 0.0)
         # the leaking replica is unknown, so propose restarting the likeliest
         busiest = steps.restart_copy(hosted[0][1]) if hosted and not worker.is_own else None
-        return steps.those_that_apply(steps.restart_worker(worker, delay_s=delay_s), busiest)
+        return steps.applicable(steps.restart_worker(worker, delay_s=delay_s), busiest)
     moving = steps.move_copy(hosted[0][1], seen) if len(hosted) > 1 else None
-    return steps.those_that_apply(moving, steps.add_worker(worker, seen))
+    return steps.applicable(moving, steps.add_worker(worker, seen))

@@ -13,7 +13,7 @@ from vgd_kernel.features.healing.incidents import Incident, Json
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
-    from vgd_kernel.features.healing.quarantine import Quarantine
+    from vgd_kernel.features.healing.dead_letters import DeadLetterQueues
 
 RECENT_S = 3600.0
 """How long a deployment's description mentions its last action."""
@@ -43,14 +43,14 @@ class Alerts(Protocol):
         """Resolve an alert."""
 
 
-class Teller:
+class IncidentReporter:
     """Logs every change of an incident, and fires and resolves its alert."""
 
     def __init__(
         self,
         deployments: Deployments,
         alerts: Alerts,
-        quarantine: Quarantine,
+        quarantine: DeadLetterQueues,
         clock: Callable[[], float],
     ) -> None:
         self._deployments = deployments
@@ -61,7 +61,7 @@ class Teller:
         self._treated: dict[str, Incident] = {}
         self._alerted: set[int] = set()
 
-    def tell(self, incident: Incident, note: str = "") -> None:
+    def report(self, incident: Incident, note: str = "") -> None:
         """Report the current state of an incident; ``note`` is a sentence for the logs."""
         flow = incident.key.subject.flow
         if incident.closed is None:
