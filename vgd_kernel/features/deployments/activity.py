@@ -1,4 +1,4 @@
-"""Which flow each thread of a worker is executing, readable while it is blocked and after a crash.
+"""Records the flow that each worker thread executes; readable in a hang or after a crash.
 
 The worker writes the ids into shared memory, one slot per thread; slot 0 is the event loop's. A
 server on the same machine opens that memory through ``/proc`` and keeps it after the process ends.

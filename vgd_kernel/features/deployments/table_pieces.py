@@ -1,4 +1,4 @@
-"""Held messages with arrays and tables in a replica's state, in the encoding of wires."""
+"""Encodes held messages with arrays or tables for a replica's state, in the wire format."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ _MARK = ":parcel"
 
 
 def encode_piece(piece: Any) -> bytes:
-    """Return the bytes of a piece that is not plain data.
+    """Encode a chunk of state that is not plain data.
 
     Raises:
-        ValueError: It could not cross a wire either, or is too large.
+        ValueError: It cannot be serialized for a wire either, or is too large.
     """
     try:
         parcel = Packer(_no_response, MOST_BYTES).pack(piece)

@@ -1,8 +1,8 @@
-"""What a server does so that its workers stay believed, while everything runs.
+"""Distributes revocation lists and renews certificates from the server to its workers.
 
-Over the links that it has anyway it hands out revocation lists and new certificates: a worker is
-never asked to come and fetch them, and needs no further open port. Only one that was away until its
-certificate expired comes to a door (`vgd_kernel.features.deployments.worker.returning`).
+Both travel over the existing links, so a worker never has to fetch them and needs no extra open
+port. Only a worker that was offline until its certificate expired contacts an enrollment endpoint
+(`vgd_kernel.features.deployments.worker.returning`).
 """
 
 from __future__ import annotations
@@ -23,24 +23,24 @@ from vgd_kernel.services.security.certificates import to_pem
 from vgd_kernel.services.security.identity import KEY, Identity
 
 EVERY_S = 1.0
-"""How often the server looks for a new revocation list; reading it costs 20 us."""
+"""How often the server checks for a new revocation list; reading it costs 20 us."""
 
 TELL_LIMIT_S = 2.0
-"""A revoked worker that does not take the news in this time is cut off without."""
+"""A revoked worker that does not accept the list in this time is disconnected anyway."""
 
 logger = logging.getLogger(__name__)
 
 
 class Trust:
-    """Keeps identities of a cluster up to date.
+    """Keeps a cluster's certificates and revocation lists up to date.
 
     Attributes:
-        identity: Who the server is.
-        authority: Makes certificates; None when it lies on another machine: then certificates are
-            renewed by hand, and revocation lists taken from the folder of the identity.
-        door: Where this server renews certificates. The authority knows only the door that opened
-            last, which may be that of another folder's server.
-        doors: Returns where the servers renew certificates, for workers to remember.
+        identity: The server's identity.
+        authority: Issues certificates; None if it is on another machine. Certificates are then
+            renewed by hand, and revocation lists are read from the identity folder.
+        door: This server's enrollment endpoint. The authority knows only the one that opened last,
+            which may belong to another folder's server.
+        doors: Returns the enrollment endpoints of all servers, for workers to remember.
     """
 
     def __init__(
@@ -62,10 +62,10 @@ class Trust:
 
     @classmethod
     def open(cls, identity_folder: Path, authority_folder: Path) -> Self | None:
-        """Read what is in the folders; None when this machine has no identity.
+        """Load the identity and the authority; None if this machine has no identity.
 
         Raises:
-            PlatformError: There is one that is damaged.
+            PlatformError: The identity is corrupt.
         """
         if not (identity_folder / KEY).exists():
             return None
@@ -79,19 +79,19 @@ class Trust:
         return cls(identity, authority)
 
     def require(self) -> None:
-        """Refuse to be used when nobody would believe this server; renew what can be renewed.
+        """Renew the server's certificate if it is due, and check that it is valid.
 
         Raises:
-            PlatformError: Says what to do.
+            PlatformError: Workers would not trust this server.
         """
         self._renew_own()
         self.identity.require("server")
 
     def identity_for(self, worker: str, folder: Path) -> Path:
-        """Make an identity for an own worker; return its folder.
+        """Issue an identity for an embedded worker; return its folder.
 
         Raises:
-            PlatformError: The authority lies on another machine.
+            PlatformError: The authority is on another machine.
         """
         if self.authority is None:
             raise PlatformError(
@@ -102,7 +102,7 @@ class Trust:
         return self.authority.issue(worker, "worker", folder / worker).folder
 
     async def run(self, links: Callable[[], Iterable[Link]]) -> None:
-        """Look again and again, until cancelled."""
+        """Call `look` periodically, until canceled."""
         while True:
             try:
                 await self.look(tuple(links()))
@@ -111,7 +111,7 @@ class Trust:
             await asyncio.sleep(EVERY_S)
 
     async def look(self, links: Collection[Link]) -> None:
-        """Spread the revocation list, cut off who is on it, renew what is half over."""
+        """Send the revocation list, disconnect revoked workers, and renew due certificates."""
         if self.authority is None:
             self.identity.refresh()
             revoked = to_pem(self.identity.revoked)
@@ -149,10 +149,10 @@ class Trust:
             logger.info("%s did not accept the revocation list: %s", link.card.name, error)
 
     async def _renew(self, link: Link) -> None:
-        """Renew a worker's certificate when it is time; note when to ask again."""
+        """Renew a worker's certificate if it is due, and schedule the next check."""
         if self.authority is None or link.peer is None:
             return
-        self._due_s[link] = self._clock() + 60.0  # when it fails, in a minute
+        self._due_s[link] = self._clock() + 60.0  # on failure, retry in a minute
         try:
             answer = await link.request("certify")
             if answer["due_s"] <= self._clock():

@@ -14,7 +14,7 @@ QUALIFIED_TYPES = "qualified-types"
 """Capability of workers on which packages override built-in types, and names may be qualified."""
 
 OVERRIDES = "support for overriding built-in node types (VisualGridDev 0.3)"
-"""Is listed among the modules of such workers, so that the planner chooses them or says why not."""
+"""A pseudo-module that such workers list, so that the planner can require it."""
 
 
 def needs_overrides(entries: Iterable[Entry]) -> bool:
@@ -25,7 +25,7 @@ def needs_overrides(entries: Iterable[Entry]) -> bool:
 
 
 def named_for(card: WorkerCard, entries: Iterable[Entry]) -> list[Entry]:
-    """Return a flow with the type names for a worker."""
+    """Return a flow whose type names mean the same on a worker as they do here."""
     rename = _with_builtin_sandbox if card.can(QUALIFIED_TYPES) else _without_prefix
     return [rename(entry) for entry in installed().pinned(entries)]
 

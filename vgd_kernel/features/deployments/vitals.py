@@ -1,4 +1,4 @@
-"""How workers are: load, memory, latency, and how much their copies handle."""
+"""Worker health metrics (load, memory, latency, throughput), and the loop that polls them."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.faults import Fault
 
 BEAT_S = 1.0
-"""How often a worker is asked, and its lease renewed."""
+"""The interval at which a worker is polled and its lease renewed."""
 
 logger = logging.getLogger(__name__)
 
 
 class OwnVitals:
-    """What a worker tells of itself."""
+    """Measures the current process's CPU load and memory."""
 
     def __init__(self) -> None:
         self._process = psutil.Process()
@@ -71,13 +71,13 @@ async def keep_beating(
     tell: Callable[[Vitals], None],
     busy_limit_s: float | None = None,
 ) -> None:
-    """Ask a worker how it is and renew its lease, again and again, until cancelled.
+    """Poll a worker's health and renew its lease, until canceled.
 
     Args:
-        link: To the worker.
-        free: Returns the copies there that may go on in any case, as others of their kind run.
-        tell: Called with every answer.
-        busy_limit_s: After how long a blocked worker is to end itself.
+        link: The link to the worker.
+        free: Returns the worker's replicas that may keep running without a lease.
+        tell: Called with every response.
+        busy_limit_s: The time after which a blocked worker should exit.
     """
     since: float | None = None
     handled: Mapping[str, int] = {}
@@ -111,6 +111,6 @@ async def keep_beating(
             )
         )
         handled = counts
-        # a worker that was busy for long has let its lease run out: renew it at once
+        # a worker that was busy for long has let its lease expire: renew it immediately
         if now_s - asked_s <= lease_s(link.card.uplink) / 2:
             await link.rest(BEAT_S)

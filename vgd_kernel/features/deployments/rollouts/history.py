@@ -14,7 +14,7 @@ from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
 
 @dataclass(slots=True)
 class _Watch:
-    """How a deployment has been since ``at_s`` (monotonic); ``down_s``: of the open incident."""
+    """A deployment's status since ``at_s`` (monotonic); ``down_s`` times the open incident."""
 
     at_s: float
     counts: bool = False

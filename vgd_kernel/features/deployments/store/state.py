@@ -1,4 +1,4 @@
-"""The kept state of the copies of deployments: node states and contexts, value by value."""
+"""The table of replicas' saved state: node states and contexts, one row per value."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ StateKey = tuple[str, str, str]
 
 @dataclass(frozen=True, slots=True)
 class StateChanges:
-    """What changed of the state of a copy.
+    """A batch of changes to a replica's state.
 
     Attributes:
-        epoch: Of the run that it comes from.
-        version: Grows with every change of that run.
-        values: What is there now; None for what is no more.
-        whole: Everything that is not in ``values`` is no more.
-        only: Everything but these keys is no more; None: nothing goes for that reason.
+        epoch: The epoch of the run that made them.
+        version: Increases with every change in that run.
+        values: The new values; None for a deleted key.
+        whole: Delete every key that is not in ``values``.
+        only: Delete every key except these; None to delete none.
     """
 
     epoch: int
@@ -37,11 +37,9 @@ class StateTable:
         self._database = database
 
     def begin(self, copy: str, epoch: int) -> dict[StateKey, bytes]:
-        """Return what is kept, for a run that starts; changes of older runs are refused from now.
+        """Return a starting run's stored state, and reject changes from older runs from now on.
 
-        Args:
-            copy: Its id; it was placed before (`CopyTable.place`).
-            epoch: Of the run that starts.
+        The replica must already have been placed (`CopyTable.place`).
         """
         with self._database.transaction() as connection:
             connection.execute(
@@ -61,7 +59,7 @@ class StateTable:
         return [(_text(store), _text(scope)) for store, scope in rows]
 
     def version(self, copy: str, epoch: int) -> int:
-        """Return the version that is kept of a run; -1 when it is none of this run."""
+        """Return the stored version of a run; -1 if the stored state is from another run."""
         rows = self._database.read(
             "SELECT version FROM copy_state_cursor WHERE copy = ? AND epoch = ?", (copy, epoch)
         )
@@ -85,7 +83,7 @@ class StateTable:
             )
 
     def apply(self, copy: str, changes: StateChanges) -> bool:
-        """Keep changes; False when they come from a run that is not the newest any more."""
+        """Store changes; return False if they come from a superseded run."""
         with self._database.transaction() as connection:
             moved = connection.execute(
                 "UPDATE copy_state_cursor SET epoch = ?, version = ? WHERE copy = ? AND epoch <= ?",

@@ -1,4 +1,4 @@
-"""TLS inside a WebSocket, as asyncio streams. A listener also takes plain TLS on the same port."""
+"""TLS inside a WebSocket, as asyncio streams. A listener also accepts plain TLS on its port."""
 
 from __future__ import annotations
 
@@ -166,7 +166,7 @@ class _Accepted(_Carrier):
             self._outer.abort()
 
     def data_received(self, data: bytes) -> None:
-        """Tell TLS from HTTP by the first byte."""
+        """Distinguish TLS from HTTP by the first byte."""
         if self._socket is None and self._tls is None:
             if data[0] == _TLS_HANDSHAKE:
                 self._start_tls(self._services[JOIN], is_server=True)
@@ -223,7 +223,7 @@ class _Dialed(_Carrier):
 
 @contextlib.asynccontextmanager
 async def listening(host: str, port: int, services: Mapping[str, Service]) -> AsyncIterator[int]:
-    """Serve subprotocols while the block runs, and give the port; plain TLS goes to `JOIN`.
+    """Serve subprotocols for the block, and yield the port; plain TLS goes to `JOIN`.
 
     Raises:
         OSError: The port is taken.

@@ -72,7 +72,7 @@ def is_url(address: str) -> bool:
 
 
 def is_address(address: str) -> bool:
-    """Tell whether a text is ``HOST:PORT`` or an HTTP or HTTPS URL."""
+    """Return whether a string is ``HOST:PORT`` or an HTTP or HTTPS URL."""
     try:
         split(address)
     except ValueError:
@@ -81,7 +81,7 @@ def is_address(address: str) -> bool:
 
 
 def preferred(addresses: Sequence[str]) -> list[str]:
-    """Return the addresses to dial: a device that knows a URL leaves the internal ones alone."""
+    """Return the addresses to dial: the URLs if there are any, otherwise all of them."""
     return list(filter(is_url, addresses)) or list(addresses)
 
 

@@ -1,7 +1,7 @@
-"""Many streams over one connection, in the manner of yamux.
+"""Multiplexes many streams over one connection, like yamux.
 
-A frame is a length, a kind, the number of a stream and data. Each stream has its own window, so one
-that is not read holds up no other, and memory is bounded.
+A frame has a length, a kind, a stream number and data. Each stream has a separate window, so one
+that is not read blocks no other, and memory is bounded.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ WINDOW_BYTES = 128 * 1024
 """Unread data of a stream. On a slow link, a heartbeat waits behind at most this much of each."""
 
 CHUNK_BYTES = 8 * 1024
-"""Only a whole frame is a sign of life, so one must pass the slowest link within the timeout."""
+"""Only a complete frame resets the timeout, so one must cross the slowest link within it."""
 
 MOST_STREAMS = 4096
 
 LINK, WIRES, NOTICE = "link", "wires:", "notice:"
-"""Names of streams: to a worker's endpoint; to wires, with the id of the receiver if the server is
-to relay them; and one whose name carries a text for the worker's log."""
+"""The stream names: to a worker's endpoint; to wires, with the receiver's ID if the server is to
+relay them; and one whose name carries a message for the worker's log."""
 
 _HEAD = struct.Struct("!BI")
 _OPEN, _DATA, _DEFLATED, _CREDIT, _CLOSE, _PING = range(6)
@@ -35,11 +35,11 @@ Accept = Callable[[str, Streams], object]
 
 
 class Multiplexer:
-    """One end. All calls on one loop.
+    """One end of a multiplexed connection. Use it on one loop.
 
     Attributes:
-        on_ping: Called when the peer shows that it runs but has nothing to send.
-        why_closed: Why the connection has ended; empty until then.
+        on_ping: Called when the peer sends a ping because it has no other data.
+        why_closed: Why the connection was closed; empty until then.
     """
 
     def __init__(self, connection: FramedStream, *, is_dialer: bool, compress: str = "") -> None:
@@ -134,7 +134,7 @@ class Multiplexer:
         self.close(f"no heartbeat for {silent_s:g} s")
 
     def close(self, why: str) -> None:
-        """End the connection and all streams."""
+        """Close the connection and all streams."""
         self.why_closed = self.why_closed or why
         self._connection.abort()
         while self._streams:

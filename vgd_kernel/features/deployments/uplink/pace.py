@@ -1,4 +1,4 @@
-"""How often a server and a device talk, and how long each waits for the other."""
+"""The heartbeat intervals and timeouts (*paces*) of standard and metered uplinks."""
 
 from __future__ import annotations
 

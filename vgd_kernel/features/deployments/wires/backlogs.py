@@ -1,8 +1,8 @@
-"""Backlogs: logs that still hold messages although their wire no longer runs in this process.
+"""Backlogs: message logs whose wire no longer runs in this process.
 
-The workers of one cluster on one machine keep their logs in one folder. A replica that starts again
-on any of them continues its logs (`Backlogs.claim`), which keeps the order. A log that no replica
-claims is adopted by whichever worker finds it, and a server says where its messages go: to the
+The workers of one cluster on one machine store their logs in one folder. A replica that restarts on
+any of them continues its logs (`Backlogs.claim`), which preserves order. A log that no replica
+claims is adopted by whichever worker finds it, and a server decides where its messages go: to the
 wire's receiver, or to the dead-letter queue.
 """
 
@@ -28,10 +28,10 @@ from vgd_kernel.system.durable_log import LogInUseError, is_in_use
 from vgd_kernel.system.files import write_private
 
 UNCLAIMED_S = 1.5
-"""A log that nobody has open for so long is adopted; a killed replica is back sooner."""
+"""A log that no process has had open for this long is adopted; a killed replica is back sooner."""
 
 STALLED_S = 5.0
-"""When a receiver is away for so long, the status says that messages wait."""
+"""When a receiver is unavailable for this long, the status reports the waiting messages."""
 
 logger = logging.getLogger(__name__)
 
@@ -41,8 +41,8 @@ class Backlog:
 
     Attributes:
         lane: Holds the messages.
-        channel: Where they are sent.
-        losses: What was given up and no server has heard of yet.
+        channel: The channel that they are sent to.
+        losses: The losses that have not been reported to a server yet.
     """
 
     def __init__(self, lane: Lane, make_open: Callable[[int, str, str, int, int], Open]) -> None:
@@ -52,7 +52,7 @@ class Backlog:
         self.losses: list[Lost] = []
 
         def begin(number: int, attempt: int) -> Open:
-            # under a name of its own, or a newer epoch of its replica would fence it off
+            # a distinct name, or a newer epoch of its replica would fence it off
             name = f"{label.copy}.{label.index}/{lane.log.name}"
             return make_open(number, self.channel, name, label.epoch, attempt)
 
@@ -67,14 +67,14 @@ class Backlog:
         return batch
 
     def remove(self, upto: int) -> None:
-        """Forget the messages up to a number."""
+        """Delete the messages up to a number."""
         self.lane.tell(Ack(self.lane.number, upto))
 
     def press(self, lane: Lane, *, full: bool) -> None:
         """Do nothing: it has no sources."""
 
     def lose(self, lost: Lost) -> None:
-        """Keep a loss for the server."""
+        """Record a loss, to report it to the server."""
         logger.error(
             "%d messages of %s could not be delivered: %s", lost.count, self.channel, lost.reason
         )
@@ -88,7 +88,7 @@ class Backlog:
 
 
 class Backlogs:
-    """The logs of one process. All calls on its loop.
+    """The wire logs of one process. Use it only on that process's loop.
 
     Attributes:
         adopted: The backlogs, by the names of their logs.
@@ -168,7 +168,7 @@ class Backlogs:
         return True
 
     def adopt(self, lane: Lane) -> None:
-        """Keep a lane until its messages are settled."""
+        """Take over a lane until its messages are settled."""
         if self._is_closed:
             return
         backlog = self.adopted[lane.log.name] = Backlog(lane, self._make_open)
@@ -186,7 +186,7 @@ class Backlogs:
             closing.add_done_callback(lambda _: self._closing.pop(name))
 
     def search(self, *, at_once: bool = False) -> None:
-        """Adopt the logs that nobody has had open for `UNCLAIMED_S`; call it now and then."""
+        """Adopt the logs that have been unused for `UNCLAIMED_S`. Call it periodically."""
         now_s = time.monotonic()
         unused = (name for name in self._foreign() if not is_in_use(self._folder / name))
         self._unused_since = {name: self._unused_since.get(name, now_s) for name in unused}
@@ -207,7 +207,7 @@ class Backlogs:
             lane.renew()
 
     def take_losses(self, name: str) -> list[Lost]:
-        """Return what a backlog has given up since the last call."""
+        """Return a backlog's losses since the last call."""
         backlog = self.adopted[name]
         losses, backlog.losses = backlog.losses, []
         if name not in self._lanes:
@@ -239,7 +239,7 @@ class Backlogs:
         return {"disk": self._disk(), "own": [*lanes], "others": self._foreign(), "logs": logs}
 
     def _disk(self) -> str:
-        """Return what distinguishes this folder from a later one at the same path."""
+        """Return an ID that distinguishes this folder from a later one at the same path."""
         path = self._folder / "id"
         with contextlib.suppress(OSError):
             if self._lanes and not path.exists():
@@ -249,7 +249,7 @@ class Backlogs:
         return ""
 
     def problems(self) -> list[str]:
-        """Return sentences about messages that wait, for a person at the device."""
+        """Return warnings about waiting messages, for ``vgd worker status``."""
         stalled = {
             lane.log.label.channel: None
             for lane in self._lanes.values()
@@ -258,7 +258,7 @@ class Backlogs:
         return [f"Messages of {channel} are waiting in {self._folder}." for channel in stalled]
 
     async def close(self) -> None:
-        """Write what is unwritten, and let other workers have the logs."""
+        """Flush and close the logs, so that other workers can adopt them."""
         self._is_closed = True
         lanes, self._lanes, self.adopted = self._lanes, {}, {}
         await asyncio.gather(*self._closing.values(), *(lane.close() for lane in lanes.values()))

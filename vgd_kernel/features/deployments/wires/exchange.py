@@ -1,4 +1,4 @@
-"""Where a worker process takes and sends the messages of wires that lead to other workers."""
+"""The exchange: a worker's one port for the messages of wires to and from other workers."""
 
 from __future__ import annotations
 
@@ -51,25 +51,25 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 MOST_LENT = 10_000
-"""HTTP responses that may wait for an answer from other workers; the oldest is forgotten first."""
+"""The limit on HTTP responses that await an answer from other workers; the oldest is dropped."""
 
 CLOSE_LIMIT_MS = 500
-"""Longest wait at the end for what was said last to go out."""
+"""The longest wait on close for the last frames to be sent."""
 
 FRAME_OVERHEAD = 1.25
-"""A frame may be so many times as large as the largest message, which is packed with others; and a
-table of numbers with holes grows by an eighth when it is packed anew without Arrow."""
+"""The ratio of the largest frame to the largest message. A message is packed with others, and a
+numeric table with missing values grows by an eighth when it is repacked without Arrow."""
 
 
 class Exchange:
-    """All wires of one process, over one port. All calls on the loop that made it.
+    """All wires of one process, over one port. Use it only on the loop that created it.
 
     Attributes:
-        address: Where others send to.
-        public_key: What they must know of us.
+        address: The address that other workers send to.
+        public_key: The CURVE key that they need to connect.
         backlogs: The logs whose wires no longer run in this process.
         uplink: The name of this worker's pace if it only dials out.
-        relay_port: The loopback port for what the server relays; 0 without `use_relay`.
+        relay_port: The loopback port for traffic that the server relays; 0 without `use_relay`.
     """
 
     def __init__(
@@ -82,15 +82,15 @@ class Exchange:
         bounds: Bounds | None = None,
         port: int = 0,
     ) -> None:
-        """Listen on a free port.
+        """Start listening.
 
         Args:
-            keys: Our own.
-            host: Address or name of the network interface that others reach.
-            authorize: Returns the name of who has a public key, None when it is not welcome.
-            folder: For the logs of wires. The workers of one cluster on one machine share it.
-            bounds: How much a wire may hold.
-            port: The one that others know from before; taken when it is free.
+            keys: This worker's CURVE keys.
+            host: The address or name of the network interface that other workers reach.
+            authorize: Returns the name for a public key, or None to reject it.
+            folder: The folder for wire logs, shared by the workers of one cluster on one machine.
+            bounds: The size limits of a wire.
+            port: The port that other workers already know; used if it is free.
         """
         import zmq
 
@@ -99,7 +99,7 @@ class Exchange:
         self._keys = keys
         self._bounds = bounds or Bounds()
         self._context = zmq.Context()
-        self._context.linger = 0  # a process that ends without `close` does not wait for anybody
+        self._context.linger = 0  # a process that exits without `close` does not wait
         self._door = doorkeeper(self._context, authorize)
         most_bytes = int(self._bounds.message_bytes * FRAME_OVERHEAD) + self._bounds.group_bytes
         self._bind = partial(listen, self._context, keys, most_bytes=most_bytes)
@@ -148,16 +148,16 @@ class Exchange:
     # receiving
 
     def receive(self, channel: str, take: TakeBatch) -> Receiver:
-        """Take the messages of a wire until the receiver is closed.
+        """Receive the messages of a wire until the receiver is closed.
 
         Args:
-            channel: Name of the wire, the same at both ends; see `channel_to`.
-            take: Gets messages in order, and what to call when all that came of them is handled:
-                only then the sender forgets them.
+            channel: The wire's name, the same at both ends; see `channel_to`.
+            take: Gets the messages in order, and a callback that acknowledges them once they are
+                fully handled. Only then does the sender delete them.
         """
 
         def reply(route: bytes, frames: Sequence[bytes]) -> None:
-            self._socket.send([route, *frames])  # a sender that is gone asks again when it is back
+            self._socket.send([route, *frames])  # a disconnected sender asks again on reconnect
 
         def closed() -> None:
             del self._receivers[channel]
@@ -185,12 +185,12 @@ class Exchange:
             receiver.hear(route, frame, more)
 
     def _is_overtaken(self, frame: Open) -> bool:
-        """Tell whether a later Open of the sender has come first, by a faster path."""
+        """Return whether a later Open from this sender has already arrived by a faster path."""
         _, last = self._opened.get((frame.channel, frame.lane), (b"", frame))
         return last.sender == frame.sender and last.attempt > frame.attempt
 
     def _note(self, route: bytes, frame: Open) -> None:
-        """Keep what a sender said first, for receivers that come later."""
+        """Remember a sender's Open frame, for receivers that are created later."""
         key = (frame.channel, frame.lane)
         before = self._opened.get(key)
         if before is None or before[1].epoch <= frame.epoch:
@@ -220,19 +220,19 @@ class Exchange:
         """Return the sending end of a wire, which continues the logs of an earlier run.
 
         Args:
-            channel: Name of the wire, the same at both ends.
-            peers: Where each copy of the receiving part runs; `Wire.lead` changes it.
-            copy: Which copy of the sending part this is.
-            epoch: Of that copy; grows when it is started anew.
-            key: Property of ``msg`` whose value decides for a copy; empty: in turn.
-            policy: What happens when too much waits.
+            channel: The wire's name, the same at both ends.
+            peers: The location of each receiving replica; `Wire.lead` changes it.
+            copy: The sending replica's number.
+            epoch: The sending replica's epoch, which grows with every restart.
+            key: The ``msg`` property that selects a receiver; empty for round-robin.
+            policy: The overflow policy.
             looped: Messages may come back over other wires; see `Outlet`.
             about: Stored with its logs; see `Label`.
             backlog_epoch: The newest epoch that has left messages behind, here or elsewhere. An
                 older log is not continued, because its messages must arrive before those.
-            pressed: Told when the wire cannot take more, and when it can again.
-            lost: Told of messages that were given up.
-            refused: Told why a receiver takes nothing from here.
+            pressed: Called when backpressure starts or stops.
+            lost: Called when messages are lost.
+            refused: Called with the reason when a receiver rejects this sender.
         """
         label = Label(channel, copy, 0, epoch, dict(about or {}))
         inherited = self.backlogs.claim(label, backlog_epoch)
@@ -283,14 +283,14 @@ class Exchange:
         return self._links
 
     def use_detours(self, open_detour: OpenDetour | None) -> None:
-        """Say what leads to workers that are not reached directly; None: nothing does."""
+        """Set how to reach workers without a direct connection; None disables detours."""
         self._open_detour = open_detour
         for link in tuple(self._links.values()):
             link.close_detour()
             link.expect_detour()
 
     def use_relay(self, open_relay: OpenDetour | None, uplink: str) -> None:
-        """Say what leads through the server: to and from devices, and without other detours."""
+        """Set the relay through the server, used for devices and when no other detour exists."""
         self._open_relay, self.uplink = open_relay, uplink
         if not self.relay_port:
             self.relay_port = listen_for_relay(self._router)
@@ -303,15 +303,15 @@ class Exchange:
         return None if open_detour is None else open_detour(public_key)
 
     def _pack_for(self, arrow: bool) -> Pack:
-        """Return what packs messages for receivers that know Arrow, if we do, or for any."""
+        """Return the pack function; it uses Arrow only if both sides support that."""
         return (self._arrow_packer if arrow and knows_arrow() else self._packer).pack
 
     def _plain(self, parcel: Parcel) -> Parcel:
-        """Return a parcel for a receiver without Arrow; only what travels apart can be a table."""
+        """Repack a parcel without Arrow; only a parcel with extra frames can hold a table."""
         return self._second_packer.pack(self.read(parcel)) if len(parcel) > 1 else parcel
 
     def read(self, parcel: Parcel) -> Message:
-        """Return the message of a parcel that was made here."""
+        """Return the message in a parcel that was packed here."""
         return self._unpacker.unpack(join([parcel]), parcel[1:], self._own_response)[0]
 
     # HTTP requests that are answered elsewhere
@@ -328,7 +328,7 @@ class Exchange:
 
     def _answered(self, answer: Answer, body: bytes) -> None:
         response = self._lent.get(answer.response)
-        if response is None:  # it comes a second time
+        if response is None:  # a duplicate
             return
         if not answer.goes_on:
             del self._lent[answer.response]
@@ -343,10 +343,10 @@ class Exchange:
             response.stream.write(body if is_new else b"", is_last=not answer.goes_on)
 
     async def readmit(self) -> None:
-        """Break off all who send here; they come again, and are asked for their keys anew.
+        """Disconnect all senders, so that their keys are checked again when they reconnect.
 
-        For a key that is not welcome any more: ZeroMQ asks only when a connection begins. Nothing
-        is lost, since what was not acknowledged is sent again.
+        ZeroMQ checks a key only when a connection opens, so a revocation needs this. Nothing is
+        lost, because unacknowledged messages are resent.
         """
         import zmq
 
@@ -356,14 +356,14 @@ class Exchange:
             try:
                 self._socket = self._receive_on(self._bind(self._host, port=port))
             except zmq.ZMQError as error:
-                if error.errno != zmq.EADDRINUSE:  # ZeroMQ frees the port in a thread of its own
+                if error.errno != zmq.EADDRINUSE:  # ZeroMQ frees the port in a background thread
                     raise
                 await asyncio.sleep(0.005)
             else:
                 return
 
     async def close(self) -> None:
-        """Take leave of all and close the port; unacknowledged messages stay on disk."""
+        """Close all wires and the port; unacknowledged messages stay on disk."""
         self._closing = True
         for receiver in tuple(self._receivers.values()):
             receiver.close()

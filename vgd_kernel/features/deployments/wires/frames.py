@@ -1,15 +1,16 @@
-"""What the two ends of a wire say to each other: the first frame of every message between them.
+"""The wire protocol: the header frame of every message between a sender and a receiver.
 
     sender                                  receiver
     Open(channel, lane, epoch, sender)  ->
                                         <-  Welcome(life, taken, arrow)  or  Refuse(reason)
     Data(first, count) + messages       ->
-                                        <-  Ack(upto), when all that came of them is handled
+                                        <-  Ack(upto), once they are fully handled
                                         <-  Answer(...) + body, to a lent HTTP response
     Heard(answers)                      ->
-                                        <-  Leave, when the receiver ends on purpose
+                                        <-  Leave, when the receiver shuts down cleanly
 
-``stream`` is the sender's number for one lane on one connection. Messages are numbered from 1.
+``stream`` is the sender's number for one lane on one connection. Messages are numbered from 1. A
+*life* is one incarnation of a sender or receiver, from its start to its exit.
 """
 
 from __future__ import annotations
@@ -21,20 +22,20 @@ import msgspec
 
 
 class Frame(msgspec.Struct, frozen=True, array_like=True):
-    """Any frame; which one it is stands in front."""
+    """The base class of all frames; the encoding starts with the subclass's tag."""
 
     stream: int
 
 
 class Open(Frame, frozen=True, tag=1):
-    """Begin, or go on after a new connection.
+    """Start a lane, or resume it on a new connection.
 
     Attributes:
-        channel: Name of the wire.
-        lane: Which of the senders of the wire this is; each has an order of its own.
-        epoch: Of the sender's copy; an older one than was seen is refused.
-        sender: Id of the sender's life; numbers begin again with another one.
-        attempt: Grows with each Open of the sender; Welcome repeats it.
+        channel: The wire's name.
+        lane: Identifies one of the wire's senders; each lane is ordered separately.
+        epoch: The sending replica's epoch; one older than the newest seen is refused.
+        sender: The ID of the sender's life; numbering restarts with a new one.
+        attempt: Grows with each Open from the sender; Welcome repeats it.
     """
 
     channel: str
@@ -56,20 +57,19 @@ class Data(Frame, frozen=True, tag=2):
 
 
 class Heard(Frame, frozen=True, tag=3):
-    """Answers up to this number need not be sent again."""
+    """Confirms the HTTP answers up to this number, so that they are not resent."""
 
     answers: int
 
 
 class Welcome(Frame, frozen=True, tag=4):
-    """Go on.
+    """Accepts an Open, and says where to resume.
 
     Attributes:
-        life: Id of the receiver's life: another one has taken nothing yet.
-        taken: Highest number that it has taken from this sender.
-        attempt: Of the Open that it answers: one that was under way when the connection was lost
-            says nothing of the new one.
-        arrow: Tables may come as Arrow; a receiver without pyarrow takes them as columns.
+        life: The ID of the receiver's life; a new one has received nothing yet.
+        taken: The highest number that it has received from this sender.
+        attempt: The Open that it answers, so that a reply for an earlier connection is ignored.
+        arrow: Tables may be sent as Arrow; a receiver without pyarrow takes them as columns.
     """
 
     life: str
@@ -79,33 +79,33 @@ class Welcome(Frame, frozen=True, tag=4):
 
 
 class Ack(Frame, frozen=True, tag=5):
-    """All that came of the messages up to this number is handled."""
+    """The messages up to this number, and everything that they caused, are handled."""
 
     upto: int
 
 
 class Refuse(Frame, frozen=True, tag=6):
-    """The sender may not send, for good."""
+    """The sender is permanently rejected."""
 
     reason: str
 
 
 class Leave(Frame, frozen=True, tag=7):
-    """The receiver of this life ends on purpose: what it has not acknowledged did it no harm."""
+    """The receiver is shutting down cleanly, so unacknowledged messages did not crash it."""
 
     life: str
 
 
 class Answer(Frame, frozen=True, tag=8):
-    """What an HTTP response was answered with; the body follows.
+    """The status and headers for a lent HTTP response; the body follows.
 
     Attributes:
-        number: From 1, for `Heard`.
-        response: What names the response at the sender of its message.
-        status: HTTP status code.
-        headers: Name and value.
-        goes_on: The body is a stream, and further answers bring the next parts.
-        offset: Bytes of a stream before this part, by which a repeated one is known.
+        number: Counts from 1, for `Heard`.
+        response: The response's ID at the sender of its message.
+        status: The HTTP status code.
+        headers: Pairs of name and value.
+        goes_on: The body is a stream, and further answers bring the next chunks.
+        offset: The stream's bytes before this chunk, used to detect duplicates.
     """
 
     number: int
@@ -121,7 +121,7 @@ ToSender = Welcome | Ack | Refuse | Leave | Answer
 
 
 def channel_to(channel: str, copy: int) -> str:
-    """Return the name under which one copy of the receiving part takes a wire."""
+    """Return the channel on which one receiving replica listens to a wire."""
     return f"{channel}#{copy}" if copy else channel
 
 
@@ -134,25 +134,17 @@ _encode = msgspec.msgpack.Encoder().encode
 
 
 def write(frame: ToReceiver | ToSender) -> bytes:
-    """Return a frame as bytes."""
+    """Encode a frame."""
     return _encode(frame)
 
 
 def read_by_receiver(data: bytes) -> ToReceiver:
-    """Return what a sender said.
-
-    Raises:
-        ValueError: It is nothing that a sender says.
-    """
+    """Decode a frame from a sender; raise `ValueError` if it is invalid."""
     frame: ToReceiver = _decoder(ToReceiver)(data)
     return frame
 
 
 def read_by_sender(data: bytes) -> ToSender:
-    """Return what a receiver said.
-
-    Raises:
-        ValueError: It is nothing that a receiver says.
-    """
+    """Decode a frame from a receiver; raise `ValueError` if it is invalid."""
     frame: ToSender = _decoder(ToSender)(data)
     return frame

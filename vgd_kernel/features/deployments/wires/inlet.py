@@ -1,20 +1,19 @@
-"""The receiving end of a wire: a pure machine, no socket, no clock.
+"""The receiving end of a wire, as a pure state machine: no socket, no clock.
 
-A wire has *lanes*: one from each copy of the sending part of the flow to each copy of the receiving
-one. Every lane has an order and numbers of its own. What is known of a lane:
+A wire has one *lane* from each sending replica to each receiving replica. Every lane is ordered and
+numbered separately, and has this state:
 
-* ``epoch``: of the newest sender that was seen. An older one is refused: it is a copy that was
-  replaced and does not know it yet.
-* ``taken``: the highest number that was handed to the flow. What comes again is dropped, so within
-  one life of the receiver nothing is handed on twice. (A life that ended took its memory with it:
-  what it had not acknowledged comes to the next one.) A batch that would leave a gap, such as one
-  sent to the previous life, is dropped, and the sender is told where to continue.
-* what is being handled: batches end in any order, but only an unbroken row from the oldest on is
+* ``epoch``: that of the newest sender seen. An older one is refused, because it is a replica that
+  was replaced and does not know it yet.
+* ``taken``: the highest number delivered to the flow. Duplicates are dropped, so one life of the
+  receiver delivers nothing twice. (The next life gets whatever was not acknowledged.) A batch that
+  would leave a gap, such as one sent to the previous life, is dropped, and a Welcome tells the
+  sender where to resume.
+* the batches in progress: they finish in any order, but only a contiguous run from the oldest is
   acknowledged.
-* answers to HTTP requests that the sender has not confirmed; they are sent again with a new
-  connection.
+* the HTTP answers that the sender has not confirmed, which are resent on a new connection.
 
-Connections need no watching: a sender says Open on every new one, and hears from there on.
+Connections need no monitoring, because a sender sends Open on every new one.
 """
 
 from __future__ import annotations
@@ -40,7 +39,7 @@ from vgd_kernel.features.deployments.wires.frames import (
 
 @dataclass(frozen=True, slots=True)
 class Said:
-    """A sender said something; ``route`` leads back to it."""
+    """A frame arrived from a sender; ``route`` leads back to it."""
 
     route: bytes
     frame: ToReceiver
@@ -48,14 +47,14 @@ class Said:
 
 @dataclass(frozen=True, slots=True)
 class Handled:
-    """All that came of a batch is handled."""
+    """A batch, and everything that it caused, is handled."""
 
     take: Take
 
 
 @dataclass(frozen=True, slots=True)
 class Answered:
-    """A response that a lane lent was answered; ``frame.number`` is not counted yet."""
+    """A lent HTTP response was answered; the answer has no number yet."""
 
     lane: str
     sender: str
@@ -69,7 +68,7 @@ class Answered:
 
 @dataclass(frozen=True, slots=True)
 class Ended:
-    """The flow stops on purpose."""
+    """The flow is stopping cleanly."""
 
 
 Event = Said | Handled | Answered | Ended
@@ -77,7 +76,7 @@ Event = Said | Handled | Answered | Ended
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """Say something to a sender."""
+    """Send a frame to a sender."""
 
     route: bytes
     frame: ToSender
@@ -86,13 +85,13 @@ class Reply:
 
 @dataclass(frozen=True, slots=True)
 class Take:
-    """Hand the messages of the Data that was said to the flow.
+    """Deliver the messages of the current Data frame to the flow.
 
     Attributes:
-        lane: Where they came from.
-        sender: Life of the sender.
-        skip: So many of them were taken before.
-        last: Number of the last.
+        lane: The lane that they came from.
+        sender: The sender's life.
+        skip: The number of leading messages that were delivered before.
+        last: The number of the last message.
     """
 
     lane: str
@@ -113,7 +112,7 @@ class _Lane:
     stream: int
     attempt: int = 0
     taken: int = 0
-    welcomed: int | None = None  # what `taken` was when the sender was last told of a gap
+    welcomed: int | None = None  # the value of `taken` when a gap was last reported
     acknowledged: int = 0
     handling: deque[int] = field(default_factory=deque)
     handled: set[int] = field(default_factory=set)
@@ -125,19 +124,14 @@ class Inlet:
     """The receiving end of one wire, for all of its lanes."""
 
     def __init__(self, life: str, *, arrow: bool = False) -> None:
-        """Begin with nothing taken.
-
-        Args:
-            life: An id that no other inlet has.
-            arrow: Tables may come as Arrow.
-        """
+        """``life`` is a unique ID, and ``arrow`` says whether tables may be sent as Arrow."""
         self._life = life
         self._arrow = arrow
         self._lanes: dict[str, _Lane] = {}
         self._routes: dict[tuple[bytes, int], _Lane] = {}
 
     def handle(self, event: Event) -> list[Effect]:
-        """Take an event; return what is to be done, in order."""
+        """Apply an event, and return its effects in execution order."""
         match event:
             case Said():
                 return self._hear(event.route, event.frame)
@@ -158,7 +152,7 @@ class Inlet:
             return self._open(route, frame)
         lane = self._routes.get((route, frame.stream))
         if lane is None:
-            return []  # said before Open, on a new connection: Welcome will tell what is missing
+            return []  # sent before Open on a new connection; Welcome reports the gap
         if isinstance(frame, Data):
             return self._take(lane, frame)
         while lane.answers and lane.answers[0][0].number <= frame.answers:
@@ -219,7 +213,7 @@ class Inlet:
     def _answer(self, event: Answered) -> list[Effect]:
         lane = self._lanes.get(event.lane)
         if lane is None or lane.sender != event.sender:
-            return []  # who asked is gone
+            return []  # the sender of the request is gone
         lane.answered += 1
         answer = Answer(
             lane.stream,
@@ -234,5 +228,5 @@ class Inlet:
         return [self._again(lane, answer, event.body)]
 
     def _again(self, lane: _Lane, answer: Answer, body: bytes) -> Reply:
-        """Return an answer for the present connection."""
+        """Return an answer addressed to the current connection."""
         return Reply(lane.route, msgspec.structs.replace(answer, stream=lane.stream), body)

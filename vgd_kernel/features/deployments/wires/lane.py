@@ -1,4 +1,4 @@
-"""One lane of a wire, from here to one copy of the receiving part: the driver of an `Outlet`."""
+"""One lane of a wire, from this worker to one receiving replica; it drives an `Outlet`."""
 
 from __future__ import annotations
 
@@ -41,44 +41,44 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.wires.message_log import MessageLog
 
 RETRY_S = 1.0
-"""Pause before a log that has failed is tried again."""
+"""The delay before a failed log operation is retried."""
 
 
 class Owner(Protocol):
     """The wire or backlog that a lane belongs to."""
 
     def press(self, lane: Lane, *, full: bool) -> None:
-        """Take note that a lane cannot take more, or can again."""
+        """Handle the start or end of backpressure on a lane."""
 
     def lose(self, lost: Lost) -> None:
-        """Take note that messages were given up."""
+        """Handle lost messages."""
 
     def refused(self, reason: str) -> None:
-        """Take note that a receiver takes nothing from here, and why."""
+        """Handle a receiver's rejection of this sender."""
 
     def greeted(self) -> None:
-        """Take note that the receiver of a lane reads something else than the one before."""
+        """Handle a change in whether a lane's receiver supports Arrow."""
 
 
 class Lane:
-    """Sends to one receiver after the other, wherever it is.
+    """Sends an ordered stream of messages to one receiver, following it when it moves.
 
     Attributes:
-        number: Of this process's lanes; names it on connections.
+        number: Identifies it among this process's lanes, and on connections.
         log: Its messages on disk.
-        outlet: The rules.
+        outlet: Its state machine.
         owner: Set by `attach`.
-        channel: Where it has sent last; empty before that.
-        taken: How many messages the owner has given it.
-        given: Messages that go out at the next turn of the loop.
-        call_soon: The loop's.
+        channel: The channel that it last opened; empty before that.
+        taken: The number of messages from the current owner.
+        given: The messages to send on the loop's next iteration.
+        call_soon: The loop's method, cached.
         arrow: The receiver reads tables as Arrow.
     """
 
     def __init__(
         self, number: int, log: MessageLog, bounds: Bounds, plain: Callable[[Parcel], Parcel]
     ) -> None:
-        """Begin with what a log holds; ``plain`` returns a parcel without Arrow."""
+        """Resume from a log; ``plain`` repacks a parcel without Arrow."""
         self.number = number
         self.log = log
         self.outlet = Outlet(bounds, "wait", log.state())
@@ -100,36 +100,36 @@ class Lane:
         self._is_closed = False
 
     def attach(self, owner: Owner, begin: Callable[[int, int], Open]) -> None:
-        """Work for another owner; ``begin`` makes an Open of `number` and that of the attempt."""
+        """Set the owner; ``begin`` builds an Open frame from `number` and the attempt."""
         self.owner, self._begin, self.taken = owner, begin, 0
         self._waiters.clear()
 
     def resume(self) -> None:
-        """Tell the receiver and the owner where things stand, after `attach`."""
+        """Report the lane's state to the receiver and the owner, after `attach`."""
         self.owner.press(self, full=self.outlet.full)
         self.renew()
         self.tell(Retry())
 
     @property
     def away_s(self) -> float:
-        """For how long no receiver has been connected."""
+        """How long no receiver has been connected."""
         return 0.0 if self.outlet.is_open else time.monotonic() - self._open_s
 
     def give(self, parcel: Parcel) -> None:
-        """Take a message; it goes out with all others that come before the loop's next turn."""
+        """Queue a message; it is batched with all others before the loop's next iteration."""
         self.given.append(parcel)
         if len(self.given) == 1:
             self.call_soon(self.flush)
 
     def flush(self) -> None:
-        """Send what was given."""
+        """Send the queued messages."""
         if self.given:
             parcels, self.given = self.given, []
             self.taken += len(parcels)
             self.tell(Given(parcels))
 
     def when_settled(self, call: Callable[[], None]) -> bool:
-        """Call when nothing is left of what was given; False when that is so already."""
+        """Call back once all messages so far are settled; False if they already are."""
         self.flush()
         if self.outlet.settled == self.outlet.last:
             return False
@@ -137,7 +137,7 @@ class Lane:
         return True
 
     def when_safe(self, call: Callable[[], None]) -> bool:
-        """Call when all that was given is on disk or settled; False when that is so already."""
+        """Call back once all messages so far are on disk or settled; False if they already are."""
         self.flush()
         if self.outlet.safe == self.outlet.last:
             return False
@@ -145,7 +145,7 @@ class Lane:
         return True
 
     def lead(self, link: Link | None) -> None:
-        """Send over another connection from now on."""
+        """Switch to another connection."""
         if link is self._link:
             return
         if self._link is not None:
@@ -156,7 +156,7 @@ class Lane:
             link.join(self)
 
     def close(self) -> asyncio.Future[None]:
-        """End; the result is done when the log is written and closed, or deleted if empty."""
+        """Close the lane. The future is done when the log is closed, or deleted if it is empty."""
         self.flush()
         self._is_closed = True
         self.lead(None)
@@ -165,12 +165,12 @@ class Lane:
         return self.log.close(self.outlet.last_sync())
 
     def renew(self) -> None:
-        """Say Open again: the epoch or the copy at the other end has changed."""
+        """Resend Open, because the epoch or the receiving replica has changed."""
         if self._link is not None and self._link.connected:
             self.tell(Connected())
 
     def greeted(self, *, arrow: bool) -> None:
-        """Hear what the receiver reads; what was packed for another one is packed anew for it."""
+        """Record whether the receiver supports Arrow; earlier parcels are repacked if needed."""
         if arrow == self.arrow:
             return
         self.arrow = arrow
@@ -183,16 +183,16 @@ class Lane:
         self._say(Heard(self.number, answer.number))
 
     def refused(self, reason: str) -> None:
-        """Hear that the other worker lets nobody of us connect."""
+        """Report that the other worker rejects this worker's connections."""
         self.owner.refused(reason)
 
     def tell(self, event: Event) -> None:
-        """Hand an event to the rules and do what they say."""
+        """Apply an event to the outlet, and execute its effects."""
         if self._is_closed:
             return
         if self.outlet.is_open:
             self._open_s = time.monotonic()
-        calls = []  # they may give further messages, which must not overtake these effects
+        calls = []  # they may send more messages, which must not overtake these effects
         for effect in self.outlet.handle(event):
             match effect:
                 case Send(batch):
@@ -234,18 +234,16 @@ class Lane:
         self.tell(synced)
 
     def _say(self, frame: ToReceiver, *more: bytes) -> None:
-        if self._link is not None:  # what is lost with a connection is sent again on the next
+        if self._link is not None:  # anything lost with a connection is resent on the next
             self._link.send([write(frame), *more])
 
 
 def when_all(
     parts: Iterable[Callable[[Callable[[], None]], bool]], call: Callable[[], None]
 ) -> bool:
-    """Call when several things are settled; False when they are already.
+    """Call back once several things are settled; return False if they already are.
 
-    Args:
-        parts: Each takes what to call when it is settled, and tells whether it will.
-        call: Called once.
+    Each of ``parts`` takes a callback, and returns whether it will call it.
     """
     left = 0
 

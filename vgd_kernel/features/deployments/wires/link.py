@@ -1,7 +1,7 @@
 """The connection to one other worker, shared by all wires that lead there.
 
-While the direct one does not stand, a second is tried by a detour. For lanes a change of path is
-a connection that was lost and made again: what was not acknowledged is sent once more.
+While the direct connection is down, a second one is tried through a detour. To a lane, a change of
+path looks like a reconnect: unacknowledged messages are resent.
 """
 
 from __future__ import annotations
@@ -28,15 +28,15 @@ if TYPE_CHECKING:
     from vgd_kernel.services.security.curve import CurveKeys
 
 REFUSED_S = 0.25
-"""Pause before a worker that refuses us is asked again: ZeroMQ does not. One that comes back after
-its network was cut is often faster than the server, which tells the others that it may send."""
+"""The delay before redialing a worker that rejected us, which ZeroMQ does not do. After an outage,
+a worker often reconnects before the server has authorized it with the others."""
 
 REFUSALS_TOLD = 12
-"""So many refusals in a row, 3 s, are told to the flow whose messages wait."""
+"""After this many consecutive rejections (3 s), they are reported to the sending flow."""
 
 DETOUR_AFTER_S = 0.15
-"""A connection that is missing for so long is tried by a detour, too; one that merely broke is back
-within 20 ms."""
+"""A detour is also tried when a connection is down for this long; a brief drop recovers within 20
+ms."""
 
 RELAYED_HANDSHAKE_LIMIT_MS = 60_000
 """Through the server, a handshake may wait behind other data on a slow link."""
@@ -46,12 +46,12 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Peer:
-    """Where another worker takes messages.
+    """The address and key at which another worker receives messages.
 
     Attributes:
         address: ``tcp://HOST:PORT``, its `Exchange.address`.
-        public_key: Its `Exchange.public_key`; nobody else gets the messages.
-        copy: Which copy of the receiving part runs there.
+        public_key: Its `Exchange.public_key`; only that key's owner gets the messages.
+        copy: The number of the receiving replica there.
         uplink: The name of its pace if it only dials out.
     """
 
@@ -62,11 +62,11 @@ class Peer:
 
 
 class Detour(Protocol):
-    """Another way to a worker, which hands on the encrypted bytes as they are.
+    """An indirect path to a worker, which relays the encrypted bytes unchanged.
 
     Attributes:
-        address: To connect to in place of the worker's own.
-        via: Name of who hands them on.
+        address: The address to connect to instead of the worker's.
+        via: The name of the relay.
         needs_heartbeats: False if it closes the connection by itself when the path is lost.
     """
 
@@ -75,7 +75,7 @@ class Detour(Protocol):
     needs_heartbeats: bool
 
     def close(self) -> None:
-        """Give it up."""
+        """Release the path."""
 
 
 OpenDetour = Callable[[bytes], Detour | None]
@@ -130,13 +130,13 @@ class _Path:
     def close(self) -> None:
         if self._retry is not None:
             self._retry.cancel()
-        self._tell_no_more()  # first: ZeroMQ's thread would wait for ever for who listens no more
+        self._tell_no_more()  # first, or ZeroMQ's thread blocks on the closed monitor
         self._watch.close()
         self.socket.close()
 
 
 class Link:
-    """A connection that is made again whenever it is lost, directly if it can be."""
+    """A connection that reconnects automatically, and prefers the direct path."""
 
     def __init__(
         self,
@@ -149,16 +149,16 @@ class Link:
         *,
         tries_direct: bool = True,
     ) -> None:
-        """Begin to connect.
+        """Start connecting.
 
         Args:
-            context: Of the exchange.
-            keys: Our own.
+            context: The exchange's ZeroMQ context.
+            keys: This worker's CURVE keys.
             peer: The other worker.
-            answered: Takes answers to HTTP requests.
-            unused: Told when the last lane has left.
-            open_detour: Asked when the direct connection is missing.
-            tries_direct: False if only a detour is used.
+            answered: Called with answers to HTTP requests.
+            unused: Called when the last lane has left.
+            open_detour: Called when the direct connection is down.
+            tries_direct: False to use only a detour.
         """
         self.is_to_self = peer.public_key == keys.public
         self._peer = peer
@@ -178,12 +178,12 @@ class Link:
 
     @property
     def connected(self) -> bool:
-        """Whether it stands."""
+        """Whether a path is up."""
         return self._in_use is not None
 
     @property
     def via(self) -> str:
-        """Name of the member that it leads through; empty when through none."""
+        """The name of the relay in use; empty for a direct connection."""
         return self._detour[0].via if self._detour and self._in_use is self._detour[1] else ""
 
     @property
@@ -215,7 +215,7 @@ class Link:
             self._unused(self._peer)
 
     def send(self, frames: Sequence[Any]) -> None:
-        """Send; what cannot go out is lost, and so is the connection."""
+        """Send frames. If they cannot be sent, they are lost along with the connection."""
         if self._in_use is not None:
             self._in_use.socket.send(frames)
 
@@ -230,7 +230,7 @@ class Link:
         return self._direct is not None and self._direct.is_up
 
     def _changed(self, refusal: str) -> None:
-        """Use the best path that stands."""
+        """Switch to the best path that is up."""
         if refusal:
             self._refused(refusal)
         if self._is_direct:
@@ -264,7 +264,7 @@ class Link:
                 lane.refused(reason)
 
     def expect_detour(self) -> None:
-        """Try a detour soon, unless the direct connection stands by then."""
+        """Try a detour soon, unless the direct connection is up by then."""
         if not self._is_direct and self._patience is None and self._detour is None:
             loop = asyncio.get_running_loop()
             self._patience = loop.call_later(DETOUR_AFTER_S, self._take_detour)
@@ -278,7 +278,6 @@ class Link:
             )
 
     def close_detour(self) -> None:
-        """Give up the detour, if there is one."""
         if self._patience is not None:
             self._patience.cancel()
         detour, self._detour, self._patience = self._detour, None, None
@@ -291,7 +290,7 @@ class Link:
         frame = read_by_sender(frames[0])
         lane = self._lanes.get(frame.stream)
         if lane is None:
-            return  # it was led elsewhere
+            return  # the lane has moved to another link
         if isinstance(frame, Answer):
             self._answered(frame, frames[1])
             lane.answered(frame)
@@ -301,7 +300,6 @@ class Link:
             lane.tell(frame)
 
     def close(self) -> None:
-        """Close the connection."""
         self.close_detour()
         if self._direct is not None:
             self._direct.close()

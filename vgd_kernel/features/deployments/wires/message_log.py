@@ -30,15 +30,15 @@ _decode = msgspec.msgpack.Decoder(list[tuple[bytes, ...]]).decode
 
 @dataclass(frozen=True, slots=True)
 class Label:
-    """Whose messages a log holds.
+    """Identifies the wire, replica and lane that a log belongs to.
 
     Attributes:
-        channel: The name of the wire.
+        channel: The wire's name.
         copy: The sending replica.
-        index: The lane of the wire.
-        epoch: Of the replica when it started the log; a replica's logs are delivered in this order.
-        about: What a server needs to find the receiver. Its ``created`` distinguishes deployments
-            that have had the same name; servers of release 0.2.0 leave it out.
+        index: The lane's index in the wire.
+        epoch: The replica's epoch when it started the log; its logs are delivered in this order.
+        about: The data that a server needs to find the receiver. Its ``created`` distinguishes
+            deployments that have had the same name; servers of release 0.2.0 leave it out.
     """
 
     channel: str
@@ -49,7 +49,7 @@ class Label:
 
     @property
     def prefix(self) -> str:
-        """What the names of all logs of this wire and replica start with."""
+        """The common name prefix of all logs of this wire and replica."""
         return hashlib.sha256(ascii((self.channel, self.copy)).encode()).hexdigest()[:16]
 
     def is_continued_by(self, other: Label) -> bool:
@@ -59,11 +59,11 @@ class Label:
 
 
 class MessageLog:
-    """One log. All calls on the loop; those that do not block return at once.
+    """The on-disk log of one lane. Call it only on the loop.
 
     Attributes:
-        name: Of its folder; unique in the cluster.
-        label: Whose messages it holds.
+        name: Its folder's name, which is unique in the cluster.
+        label: Identifies its wire, replica and lane.
     """
 
     def __init__(self, log: DurableLog, label: Label, bounds: Bounds, threads: Executor) -> None:
@@ -85,7 +85,7 @@ class MessageLog:
 
     @classmethod
     def open(cls, folder: Path, bounds: Bounds, threads: Executor) -> Self:
-        """Open a log that is there, which reads one segment.
+        """Open an existing log, which reads one segment.
 
         Raises:
             OSError: It is in use or cannot be read.
@@ -94,7 +94,7 @@ class MessageLog:
         return cls(DurableLog(folder, segment_bytes=_segment(bounds)), label, bounds, threads)
 
     def state(self) -> Synced:
-        """Return what it holds; not while a `sync` is under way."""
+        """Return the log's positions and size. Do not call it during a `sync`."""
         return Synced(self._log.last, self._log.released, self._log.size_bytes)
 
     def note_in_hand(self, numbers: tuple[int, int, int]) -> None:
@@ -105,13 +105,13 @@ class MessageLog:
             self._in_hand.write(_IN_HAND.pack(*numbers))
 
     def read_in_hand(self) -> tuple[int, ...]:
-        """Return what a process noted last if it did not close the log; else zeros."""
+        """Return the last `note_in_hand` of a process that did not close the log; else zeros."""
         with contextlib.suppress(OSError, struct.error):
             return _IN_HAND.unpack((self._log.folder / "in-hand").read_bytes())
         return 0, 0, 0
 
     def sync(self, sync: Sync, tell: Callable[[Synced], None]) -> None:
-        """Do some work in a thread; ``tell`` gets the result on the loop."""
+        """Execute a `Sync` in a thread; ``tell`` gets the result on the loop."""
 
         def work() -> None:
             self._loop.call_soon_threadsafe(tell, self._carry_out(sync))
@@ -148,7 +148,7 @@ class MessageLog:
             yield Batch(after + 1, self._log.last, 0, [])
 
     def close(self, sync: Sync) -> asyncio.Future[None]:
-        """Do the last work, and close the log; an empty one is deleted."""
+        """Execute a final `Sync` and close the log; an empty one is deleted."""
         before = self._work
         if self._in_hand is not None:
             self._in_hand.close()

@@ -1,31 +1,31 @@
-"""The sending end of a wire: a pure machine, no socket, no clock, no disk.
+"""The sending end of a wire, as a pure state machine: no socket, no clock, no disk.
 
     away --Connected--> opening --Welcome--> open        any --Disconnected--> away
                         any --Refuse--> refused --Connected--> opening
 
 Messages are numbered from 1 and appended to a log, where they stay until the receiver acknowledges
-them. They are sent while they are written. Only the middle of the line is also in memory:
+them. They are sent while they are written. Only part of the queue is also in memory:
 
     [ settled | sent, not acknowledged | read ahead | only in the log | unwritten ]
 
 * A message is *safe*, and its source may be acknowledged, when it is in the log or settled.
-* At most `Bounds.window_bytes` are on their way. A receiver that needs a snapshot before it can
-  acknowledge takes one at once, so the window does not wait for the usual interval.
+* At most `Bounds.window_bytes` are in flight. A receiver that needs a snapshot before it can
+  acknowledge takes one immediately, so the window does not wait for the usual interval.
 * When the log has reached `Bounds.disk_bytes`, the flow's overflow policy applies. With ``wait``,
   and when the disk is full, new messages stay unwritten and the flow's sources wait. If sources
   that cannot wait bring more than `Bounds.overflow_bytes`, the newest messages are lost.
-* In a circle of workers each would wait for room in the next one's log. So the log of a looped
-  wire keeps taking messages while the sources wait, up to twice its limit.
-* A new connection begins with Open and Welcome: the same receiver says what it has taken, and gets
-  the rest; another life of it gets everything that was not acknowledged.
-* A receiver that comes back with another life, without having taken its leave, has died with what
-  was in its hands. One of these messages may be the culprit. They are sent again in groups, one
-  group at a time; a group in whose hands it dies again is sent in smaller ones, in the end one by
-  one. A message that was alone in its hands at the last of `Bounds.tries` deaths is set aside.
-  A sender on the receiver's worker dies with it, and learns of that from its log (`recover`).
+* In a cycle of workers, each would wait for room in the next one's log. So the log of a looped wire
+  keeps accepting messages while the sources wait, up to twice its limit.
+* A new connection starts with Open and Welcome. The same receiver reports what it has received and
+  gets the rest; a restarted one (a new *life*) gets everything that was not acknowledged.
+* A receiver that restarts without having sent Leave has crashed, and an in-flight message may be
+  the cause. Those messages are resent one group at a time, and each further crash shrinks the
+  groups, down to single messages. A message that was alone in flight at the last of `Bounds.tries`
+  crashes goes to the dead-letter queue. A sender on the receiver's worker crashes with it, and
+  detects that from its log (`recover`).
 
-It does not know whether a receiver died for another reason; a message is only set aside when that
-happened every time, the last time with nothing else in its hands.
+The outlet cannot know whether a receiver crashed for another reason. So it blames a message only if
+the receiver crashed every time, the last time with no other message in flight.
 """
 
 from __future__ import annotations
@@ -60,14 +60,14 @@ from vgd_kernel.model.limits import QueuePolicy
 from vgd_kernel.services.parcels import Parcel
 
 READ_AHEAD = 4
-"""So many times `Bounds.group_bytes` wait in memory to be sent."""
+"""The read-ahead buffer, in multiples of `Bounds.group_bytes`."""
 
 _EMPTY = Synced(0, 0, 0)
 
 
 @dataclass(frozen=True, slots=True)
 class _Suspects:
-    """The receiver died with the messages up to ``last``; a ``group`` of 0 marks the culprit."""
+    """The messages up to ``last`` were in flight in a crash; ``group`` 0 marks the culprit."""
 
     last: int
     deaths: int
@@ -75,7 +75,7 @@ class _Suspects:
 
 
 class _Line:
-    """Batches in order, with their size."""
+    """A queue of batches that tracks its total size."""
 
     __slots__ = ("batches", "bytes")
 
@@ -115,13 +115,13 @@ class Outlet:
     """The sending end of one lane of a wire.
 
     Attributes:
-        last: Number of the last message that it was given.
-        settled: Nothing up to this number is left.
-        safe: Everything up to this number is in the log or settled.
-        policy: What happens when the log is at its limit.
-        is_looped: The wire is part of a circle of workers.
-        full: The sources of the flow must wait.
-        error: Why the log has failed; empty when it works.
+        last: The number of the last message that it accepted.
+        settled: All messages up to this number are acknowledged or dropped.
+        safe: All messages up to this number are in the log or settled.
+        policy: The overflow policy for a log at its limit.
+        is_looped: The wire is part of a cycle of workers.
+        full: The flow's sources must wait.
+        error: Why the log has failed; empty if it works.
     """
 
     def __init__(self, bounds: Bounds, policy: QueuePolicy, log: Synced = _EMPTY) -> None:
@@ -136,7 +136,7 @@ class Outlet:
         self._life = ""
         self._left = False
         self._log = log
-        self._sync: Sync | None = None  # under way
+        self._sync: Sync | None = None  # in progress
         self._may_write = self._may_read = True  # False from a failure until `Retry`
         self._loaded = self.settled  # the last message that is sent or read ahead
         self._sent, self._waiting, self._unwritten = _Line(), _Line(), _Line()
@@ -170,7 +170,7 @@ class Outlet:
         return ""
 
     def handle(self, event: Event) -> list[Effect]:
-        """Take an event; return what is to be done, in order."""
+        """Apply an event, and return its effects in execution order."""
         effects: list[Effect] = []
         settled = self.settled
         match event:
@@ -217,12 +217,12 @@ class Outlet:
         return self._waiting.head(self.settled + count, self._bounds.group_bytes)
 
     def in_hand(self) -> tuple[int, int, int]:
-        """Return `settled`, the last message that is sent, and how many deaths these have seen."""
+        """Return `settled`, the last message in flight, and the crashes that these have seen."""
         deaths = self._suspects[-1].deaths if self._suspects else 0
         return self.settled, self._sent.batches[-1].last if self._sent.batches else 0, deaths
 
     def recover(self, settled: int, last: int, deaths: int) -> None:
-        """Take the `in_hand` of a process that was its own receiver, and has died."""
+        """Restore the `in_hand` of a crashed process that was its own receiver."""
         self._settle(min(settled, self.last))
         if self.settled < min(last, self.last):
             self._suspect(min(last, self.last), deaths)
@@ -232,7 +232,7 @@ class Outlet:
         return Sync(self.settled, tuple(self._unwritten.batches))
 
     def check(self) -> None:
-        """Hold the sums against what is there."""
+        """Assert that the counters match the queues."""
         in_memory = [*self._sent.batches, *self._waiting.batches]
         assert all(a.last + 1 == b.first for a, b in pairwise(in_memory)), "no gaps"
         assert self._loaded == (in_memory[-1].last if in_memory else self.settled)
@@ -240,10 +240,10 @@ class Outlet:
         for line in (self._sent, self._waiting, self._unwritten):
             assert line.bytes == sum(batch.bytes for batch in line.batches)
 
-    # what waits
+    # the queue
 
     def _take(self, parcels: list[Parcel], effects: list[Effect]) -> None:
-        """Put messages behind those that wait."""
+        """Append messages to the queue."""
         if self._is_overflowing():
             wanted = self.policy in ("drop-newest", "drop-oldest")
             effects.append(Lost((), len(parcels), self.obstacle, wanted=wanted))
@@ -297,7 +297,7 @@ class Outlet:
     # the log
 
     def _use_log(self, effects: list[Effect]) -> None:
-        """Write what is new, forget what is settled, and read what is to be sent next."""
+        """Request a `Sync` that writes new messages, releases settled ones, and reads ahead."""
         if self._sync is not None:
             return
         bounds, log = self._bounds, self._log
@@ -338,7 +338,7 @@ class Outlet:
     # the receiver
 
     def _go_on(self, welcome: Welcome) -> None:
-        """Send again what the receiver has not taken."""
+        """Resend the messages that the receiver has not received."""
         self._state = "open"
         taken = welcome.taken if welcome.life == self._life else 0
         if self._life not in ("", welcome.life) and self._sent.batches and not self._left:
@@ -347,7 +347,7 @@ class Outlet:
         self._rewind(taken)
 
     def _rewind(self, taken: int) -> None:
-        """Let the messages after a number wait again."""
+        """Requeue the sent messages after a number."""
         while self._sent.batches and self._sent.batches[-1].last > taken:
             batch = self._sent.batches.pop()
             self._sent.bytes -= batch.bytes
@@ -355,7 +355,7 @@ class Outlet:
             self._waiting.bytes += batch.bytes
 
     def _suspect(self, last: int, deaths_before: int) -> None:
-        """Take note that the receiver died with the messages up to a number in its hands."""
+        """Record that the receiver crashed with the messages up to a number in flight."""
         tries, count = self._bounds.tries, last - self.settled
         deaths = deaths_before + 1
         group = math.ceil(count ** (max(0, tries - 1 - deaths) / (tries - 1)))
@@ -363,7 +363,7 @@ class Outlet:
         self._suspects.append(_Suspects(last, deaths, 0 if is_culprit else group))
 
     def _pump(self, effects: list[Effect]) -> None:
-        """Send what may be sent."""
+        """Send as much as the window allows."""
         while self._waiting.batches or self._load_unwritten():
             head, last = self._waiting.batches[0], self.last
             suspects = self._suspects[-1] if self._suspects else None
@@ -392,7 +392,7 @@ class Outlet:
         return bool(self._waiting.batches)
 
     def _give_up(self, head: Batch, suspects: _Suspects | None, effects: list[Effect]) -> None:
-        """Settle the next message, which ends its receiver, or those that the log has lost."""
+        """Settle the next message as poison, or the next batch as lost from the log."""
         if head.parcels and suspects:
             text = (
                 f"the receiving worker crashed {suspects.deaths} times while processing it, so it "
@@ -405,7 +405,7 @@ class Outlet:
             self._settle(head.last)
 
     def _tell(self, settled_before: int, effects: list[Effect]) -> None:
-        """Say what has changed for the flow."""
+        """Emit the effects that report progress and backpressure to the flow."""
         if self.settled > settled_before:
             effects.append(Settled(self.settled))
         safe = max(self.settled, self._log.stored)

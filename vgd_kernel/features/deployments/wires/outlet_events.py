@@ -1,4 +1,4 @@
-"""What the sending end of a wire is told, what it wants done, and what it holds."""
+"""The events, effects, size limits and batches of the `Outlet` state machine."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from vgd_kernel.services.parcels import Parcel, size
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """How much a wire may hold.
+    """The size limits of a wire.
 
     Attributes:
         window_bytes: Sent and not acknowledged.
         memory_bytes: Not yet on disk; with more, the flow's sources wait.
-        disk_bytes: The size limit of the log of one lane.
-        overflow_bytes: Held in memory while the log takes nothing; further messages are lost.
+        disk_bytes: The log of one lane.
+        overflow_bytes: Held in memory while the log accepts nothing; further messages are lost.
         group_bytes: Messages are sent and written together up to this size.
         message_bytes: One message.
-        tries: Deaths of the receiver after which a message is set aside; 2 at least.
+        tries: Receiver crashes before a message goes to the dead-letter queue; at least 2.
     """
 
     window_bytes: int = 8_000_000
@@ -43,7 +43,6 @@ class Batch:
 
     @classmethod
     def of(cls, first: int, parcels: list[Parcel]) -> Batch:
-        """Return the batch of some parcels."""
         return cls(first, first + len(parcels) - 1, size(parcels), parcels)
 
     @property
@@ -72,7 +71,7 @@ class Given:
 
 @dataclass(frozen=True, slots=True)
 class Connected:
-    """There is a new connection to the receiver, or to another one; or a newer epoch to show."""
+    """There is a new connection, a new receiver, or a newer epoch to announce."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,14 +119,14 @@ class Begin:
 
 @dataclass(frozen=True, slots=True)
 class Send:
-    """Send Data; the batch does not change while it is on its way."""
+    """Send Data; the batch does not change while it is in flight."""
 
     batch: Batch
 
 
 @dataclass(frozen=True, slots=True)
 class Settled:
-    """Nothing up to this number is left: handled, dropped or set aside."""
+    """All messages up to this number are handled, dropped or in the dead-letter queue."""
 
     upto: int
 
@@ -141,21 +140,21 @@ class Secured:
 
 @dataclass(frozen=True, slots=True)
 class Press:
-    """The sources of the flow must wait, or may go on."""
+    """Start or stop backpressure on the flow's sources."""
 
     full: bool
 
 
 @dataclass(frozen=True, slots=True)
 class Lost:
-    """Messages were given up.
+    """Messages could not be delivered.
 
     Attributes:
-        parcels: Those that are in memory.
-        count: How many there were.
-        reason: Why; what was expected and what to do.
-        wanted: The flow's author wants it so (a policy that drops): no error.
-        is_poison: It is one that has ended its receiver again and again.
+        parcels: Those that are still in memory.
+        count: The number of messages.
+        reason: The cause and the remedy.
+        wanted: The flow's overflow policy dropped them, so this is not an error.
+        is_poison: The message repeatedly crashed its receiver.
     """
 
     parcels: Sequence[Parcel]
@@ -167,14 +166,14 @@ class Lost:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """The receiver takes nothing from this copy; what is there waits."""
+    """The receiver rejects this replica; its messages stay queued."""
 
     reason: str
 
 
 @dataclass(frozen=True, slots=True)
 class Sync:
-    """Work on the log, and answer with `Synced`. The next one comes only after that.
+    """Update the log and reply with `Synced`. Only one is in progress at a time.
 
     Attributes:
         release: Forget the messages up to this number.

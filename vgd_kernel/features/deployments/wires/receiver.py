@@ -1,4 +1,4 @@
-"""The receiving end of one wire: the driver of an `Inlet`."""
+"""The receiving end of one wire; it drives an `Inlet`."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from vgd_kernel.services.tables.arrow import knows_arrow
 logger = logging.getLogger(__name__)
 
 TakeBatch = Callable[[list[Message], Callable[[], None]], None]
-"""Takes messages, and what to call when all that came of them is handled."""
+"""Takes messages, and a callback that acknowledges them once they are fully handled."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class Delivery:
 
 
 class Receiver:
-    """Takes what comes over one wire until it is closed."""
+    """Unpacks and delivers the messages of one wire until it is closed."""
 
     def __init__(
         self,
@@ -55,14 +55,14 @@ class Receiver:
         unpacker: Unpacker,
         closed: Callable[[], None],
     ) -> None:
-        """Begin.
+        """Create the receiver.
 
         Args:
-            life: An id that no other receiver has.
-            take: Takes the messages.
+            life: A unique ID for this receiver.
+            take: Gets the messages.
             reply: Sends frames along a route.
-            unpacker: Makes messages of parcels.
-            closed: Told of the end.
+            unpacker: Decodes parcels into messages.
+            closed: Called by `close`.
         """
         self._inlet = Inlet(life, arrow=knows_arrow())
         self._take = take
@@ -72,7 +72,7 @@ class Receiver:
         self.on_unreadable: Callable[[Exception], None] | None = None
 
     def hear(self, route: bytes, frame: ToReceiver, more: Sequence[bytes]) -> None:
-        """Take what a sender said."""
+        """Handle a frame from a sender."""
         self._tell(Said(route, frame), more)
 
     def _tell(self, event: Event, more: Sequence[bytes] = ()) -> None:
@@ -127,7 +127,7 @@ class Receiver:
         return HttpResponse(request, deliver)
 
     def _forward(self, body: StreamedBody, answered_with: Callable[..., Answered]) -> None:
-        """Send the head of a streamed answer now, and each part when it is written."""
+        """Send the head of a streamed answer now, and each chunk when it is written."""
 
         def send() -> None:
             part = body.take()
@@ -137,6 +137,6 @@ class Receiver:
         send()
 
     def close(self) -> None:
-        """Take leave: what was not handled comes to the next receiver."""
+        """Send Leave to the senders; unhandled messages go to the next receiver."""
         self._tell(Ended())
         self._closed()

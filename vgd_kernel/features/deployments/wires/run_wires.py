@@ -1,4 +1,4 @@
-"""Joins a run to the wires that lead into it and out of it.
+"""Connects a run to its incoming and outgoing wires.
 
     wires = RunWires(exchange, "plant", epoch=3)
     wires.lead(crossing, [Peer(…)])           # for each that begins here; again when it is moved
@@ -9,12 +9,12 @@
     await run.stop()
     wires.close()
 
-A batch that came in is acknowledged when all that came of it was handled here *and* what it sent on
-over further wires is in their logs on this machine's disk. What was sent on cannot be told from
-other messages that left meanwhile, so these are waited for, too. Nothing waits for another worker.
+An incoming batch is acknowledged when everything that it caused was handled here *and* what it sent
+over further wires is in their logs on this machine's disk. Its output cannot be distinguished from
+other messages that left meanwhile, so those are awaited too. Nothing waits for another worker.
 
-A source that can wait is told so, too (`RunWires.beside`): an MQTT broker keeps a message of QoS 1
-or 2 until then, in sessions that it keeps (*clean session* off, a client id).
+Sources that support it are acknowledged in the same way (`RunWires.beside`): an MQTT broker holds a
+message of QoS 1 or 2 until then, in a persistent session (*clean session* off, a client ID).
 
 Messages that a node holds (delay, join, batch), or is slow with, are acknowledged once a checkpoint
 has stored them; see `vgd_kernel.engine.custody`.
@@ -65,7 +65,7 @@ LOSS_SHOWN_S = 600.0
 
 @dataclass(frozen=True, slots=True)
 class _End:
-    """What belongs to a crossing that ends here."""
+    """The receiving state of a crossing that ends here."""
 
     receiver: Receiver
     load: Load
@@ -74,7 +74,7 @@ class _End:
 
 @dataclass(frozen=True, slots=True)
 class _Way:
-    """Where a crossing that begins here leads; see `RunWires.lead` and `Exchange.connect`."""
+    """The destination of a crossing that begins here; see `RunWires.lead`."""
 
     peers: Sequence[Peer | None] = ()
     key: str = ""
@@ -87,13 +87,13 @@ class RunWires:
     """The wires of one run; implements `vgd_kernel.model.wires.Wires`."""
 
     def __init__(self, exchange: Exchange, deployment: str, *, epoch: int, copy: int = 0) -> None:
-        """Begin without wires.
+        """Create the object without any wires.
 
         Args:
-            exchange: Of this process.
-            deployment: Its name; crossings of one name in other deployments are others.
-            epoch: Of this copy; it grows whenever the copy is started anew.
-            copy: Which copy of its partition runs here.
+            exchange: This process's exchange.
+            deployment: The deployment's name, which namespaces its crossings.
+            epoch: This replica's epoch, which grows with every restart.
+            copy: This replica's number.
         """
         self._exchange = exchange
         self._deployment = deployment
@@ -110,14 +110,14 @@ class RunWires:
         self._ends: dict[str, Crossing] = {}
 
     def beside(self, services: Mapping[type, Any]) -> dict[type, Any]:
-        """Return what the run may ask for; its MQTT clients acknowledge what is handled."""
+        """Return the run's services with these wires, and MQTT acknowledged after handling."""
         found: dict[type, Any] = {**services, Wires: self}
         if MqttConnector in found:
             found[MqttConnector] = found[MqttConnector].acknowledging(self.handle)
         return found
 
     def prepare(self, run: Run) -> None:
-        """Take the run before its nodes start; for `RunOptions.prepare`."""
+        """Attach to the run before its nodes start; for `RunOptions.prepare`."""
         self._run = run
         run.custody.is_available = True
         run.custody.when_sent = self._when_forwarded
@@ -133,12 +133,12 @@ class RunWires:
         created: float | None = None,
         backlog_epoch: int = 0,
     ) -> None:
-        """Say where a crossing that begins here ends; again whenever that changes.
+        """Set the destination of a crossing that begins here; call it again on any change.
 
         Args:
             crossing: The crossing.
-            peers: Where each copy of its other end runs; see `Wire.lead`.
-            key: Property of ``msg`` that decides for a copy (`Placement.partition_key`).
+            peers: The location of each receiving replica; see `Wire.lead`.
+            key: The ``msg`` property that selects a replica (`Placement.partition_key`).
             created: When the deployment was created; a later one of its name gets no old messages.
             backlog_epoch: See `Exchange.connect`.
         """
@@ -148,7 +148,7 @@ class RunWires:
             self._wires[crossing.id].lead(peers)
 
     def wire(self, id: str, error: OnError) -> Wire:
-        """Return the wire of a crossing, for the node that stands for it."""
+        """Return the wire of a crossing, for the hidden node that represents it."""
         wire = self._wires.get(id)
         if wire is None:
             way = self._ways.get(id, _Way())
@@ -202,13 +202,13 @@ class RunWires:
         return wire
 
     def aim(self, id: str, slots: int, key: str) -> None:
-        """Say how many slots the canary behind a crossing is to have; again when that changes."""
+        """Set the number of slots for the canary behind a crossing."""
         self._aims[id] = slots, key
         if id in self._shifts:
             self._shifts[id][0].aim(slots, key)
 
     def shift(self, id: str, keep: Send, error: OnError) -> Shift:
-        """Return the shift of a crossing to a canary, for the node that stands for it."""
+        """Return the shift of a crossing to a canary, for the hidden node that represents it."""
 
         def handle(send: Callable[[], None], done: Callable[[], None]) -> None:
             self._run.after_handled(partial(self._when_forwarded, done, shifts=False), send)
@@ -232,7 +232,7 @@ class RunWires:
             self._shifts.pop(id)[1].close()
 
     def cut_unused(self) -> None:
-        """Cut the wires whose nodes a deployment has taken away; their logs become backlogs."""
+        """Close the wires whose nodes a deploy has removed; their logs become backlogs."""
         for id in [id for id in self._wires if self._run.plan_of(id) is None]:
             wire = self._wires.pop(id)
             self._end_shift(id)
@@ -256,7 +256,7 @@ class RunWires:
 
     @property
     def taken(self) -> int:
-        """How many messages went into wires: deliveries to nodes that no person has drawn."""
+        """The number of messages sent into wires, which are deliveries to hidden nodes."""
         return self._taken_before + sum(wire.taken for wire in self._wires.values())
 
     def all(self) -> tuple[Wire, ...]:
@@ -264,7 +264,7 @@ class RunWires:
         return tuple(self._wires.values())
 
     def renew(self, epoch: int) -> None:
-        """Take another epoch while the run goes on."""
+        """Switch to another epoch while the run continues."""
         self._epoch = epoch
         for wire in self._wires.values():
             wire.renew(epoch)
@@ -272,20 +272,20 @@ class RunWires:
     # in
 
     def take(self, crossing: Crossing) -> None:
-        """Hand the messages of a crossing that ends here to its targets, from now on.
+        """Start delivering the messages of a crossing that ends here to its targets.
 
-        While the queue of the flow is full they wait here, and the other side feels it.
+        While the flow's queue is full they wait here, which applies backpressure to the sender.
         """
         id, load = crossing.id, self._run.load(crossing.targets[0])
         self._ends[id] = crossing
         self._run.custody.enable()
         if id in self._receivers and self._receivers[id].load is load:
-            return  # what comes from now on goes to the new targets
+            return  # further messages go to the new targets
         self.leave(id)
         held: deque[Callable[[], None]] = deque()
 
         timer: asyncio.TimerHandle | None = None
-        turn = 0  # when the run has handled so many, a batch enters however long the queue is
+        turn = 0  # at this handled count, a batch enters however long the queue is
 
         def take(messages: list[Message], done: Callable[[], None]) -> None:
             held.append(partial(self._hand_on, id, messages, done))
@@ -294,7 +294,7 @@ class RunWires:
         def go_on(room: bool) -> None:
             nonlocal timer, turn
             run = self._run
-            # in a circle of full workers each would wait for the next one
+            # in a cycle of full workers, each would wait for the next one
             while held and (self._ends[id].looped or load.has_room):
                 if run.queued >= SHORT_QUEUE and run.handled < turn:
                     if timer is not None:
@@ -345,11 +345,9 @@ class RunWires:
         self.handle(partial(self._deliver, messages, self._ends[id]), done)
 
     def handle(self, send: Callable[[], None], done: Callable[[], None]) -> None:
-        """Queue messages, and call when all that came of them is handled or in a wire's log.
+        """Call ``send``, and then ``done`` once its messages are fully handled or logged.
 
-        Args:
-            send: Queues them, at once.
-            done: Called once; never when the run stops before.
+        ``done`` is called once, or never if the run stops first.
         """
         self._run.custody.accept(send, partial(self._when_forwarded, done))
 
@@ -378,16 +376,16 @@ class RunWires:
             for target, copied in zip(running, copies, strict=False):
                 if target in signed:
                     copied[SENDER] = crossing.source
-                self._run.send_all(target, (copied,))  # `send` would sample it anew
+                self._run.send_all(target, (copied,))  # `send` would sample it again
 
     def when_safe(self, call: Callable[[], None]) -> None:
         """Call once all that was sent over wires until now is on disk, or acknowledged."""
         self._when_forwarded(call)
 
     def _when_forwarded(self, done: Callable[[], None], *, shifts: bool = True) -> None:
-        """Call when all that was sent over wires until now is safe: on disk, or acknowledged.
+        """Call back once everything sent over wires so far is on disk or acknowledged.
 
-        Without ``shifts`` for what comes out of one: it would wait for itself.
+        A shift's own output passes ``shifts=False``, or it would wait for itself.
         """
         onward = [wire.when_safe for id, wire in self._wires.items() if id not in self._shifts]
         if shifts:
@@ -396,14 +394,14 @@ class RunWires:
             done()
 
     def leave(self, id: str) -> None:
-        """Take no more from a crossing; what is not acknowledged comes again elsewhere."""
+        """Stop receiving from a crossing; unacknowledged messages are resent elsewhere."""
         if id in self._receivers:
             end = self._receivers.pop(id)
             end.forget()
             end.receiver.close()
 
     def close(self) -> None:
-        """Leave all wires; to be called when the run has stopped."""
+        """Close all wires. Call it after the run has stopped."""
         for id in tuple(self._receivers):
             self.leave(id)
         for id in tuple(self._shifts):

@@ -1,8 +1,8 @@
-"""Divides the messages of a source between the flow here and a canary, by key slots.
+"""Splits a source's messages between the local flow and a canary, by key slots.
 
-A slot belongs to one side. When slots change sides, their messages are held until the side that
-had them has handled all it was given: so no key is in two hands, and each keeps its order. Other
-slots go on meanwhile. See `vgd_kernel.features.deployments.shifting`.
+Each slot belongs to one side. When slots change sides, their messages are held until the previous
+side has handled everything that it got. So no key is processed by both sides at the same time, and
+each stays in order. Other slots are not affected. See `vgd_kernel.features.deployments.shifting`.
 """
 
 from __future__ import annotations
@@ -28,21 +28,21 @@ MOST_HELD = 10_000
 """With more held messages the sources of the flow wait."""
 
 RECALLED = 100_000
-"""Added to the number of a copy, it names where that copy takes back what it sent to a canary."""
+"""Added to a replica's number, this names the channel on which it recalls a canary's messages."""
 
 _STRIDE = 157
 """Without a key the slots take turns in steps near the golden ratio, which spreads every share."""
 
 
 class _Home:
-    """The side that stays in this run; like a lane, it knows when its messages are handled."""
+    """The local side of a shift; like a lane, it tracks when its messages are handled."""
 
     def __init__(self, keep: Send, handle: Callable[[Call, Call], None]) -> None:
         self._keep = keep
         self._handle = handle
         self._call_soon = asyncio.get_running_loop().call_soon
         self._messages: list[Message] = []
-        self._batches: deque[list[Call]] = deque()  # who waits for each
+        self._batches: deque[list[Call]] = deque()  # the callbacks that wait for each
         self._first = 0  # number of the oldest batch
         self._handled: set[int] = set()
 
@@ -80,7 +80,7 @@ class _Home:
 
 
 class Shift:
-    """The switch behind one port of a source. All calls on the loop of its run."""
+    """The traffic splitter behind one port of a source. Use it only on its run's loop."""
 
     def __init__(
         self,
@@ -89,13 +89,13 @@ class Shift:
         handle: Callable[[Call, Call], None],
         press: Callable[[], Call],
     ) -> None:
-        """Begin with all slots here.
+        """Start with all slots on the local side.
 
         Args:
-            wire: Leads to the canary.
-            keep: Sends a message to the nodes here.
-            handle: Calls the first function, and the second when all that it sent is handled.
-            press: Has the sources wait; returns what ends that.
+            wire: The wire to the canary.
+            keep: Sends a message to the local nodes.
+            handle: Calls the first function, and the second once all that it sent is handled.
+            press: Applies backpressure to the sources; returns the function that releases it.
         """
         self._wire = wire
         self._home = _Home(keep, handle)
@@ -109,12 +109,12 @@ class Shift:
         self._waiters: list[Call] = []
 
     def aim(self, slots: int, key: str) -> None:
-        """Have the canary get so many slots, as soon as they can move."""
+        """Set the canary's target number of slots; they move as soon as they can."""
         self._key, self._aim = getter(key) if key else None, slots
         self._move()
 
     def send(self, msg: Message) -> None:
-        """Take a message."""
+        """Route a message to the side that has its slot."""
         if self._key is None:  # no order is promised, so nothing is held
             self._turn = (self._turn + _STRIDE) % SLOTS
             self._give(msg, self._turn < self._aim)
@@ -136,7 +136,7 @@ class Shift:
             try:
                 self._wire.send(msg)
                 return
-            except MessageError:  # what cannot travel is handled here, as before the rollout
+            except MessageError:  # an unserializable message is handled here
                 pass
         self._home.give(msg)
 
@@ -149,7 +149,7 @@ class Shift:
             self._arrive()
 
     def _arrive(self) -> None:
-        """Neither side has a message of the moving slots; they go where the aim is by now."""
+        """Complete a move toward the current target, once no moving slot has a message left."""
         if self._moving:
             self._slots = min(max(self._aim, self._moving.start), self._moving.stop)
             self._release()
@@ -175,7 +175,7 @@ class Shift:
         return when_all((self._home.when_settled, self._wire.when_safe), call)
 
     def flush(self) -> None:
-        """Hand on all that waits here, each to the side that had its slot; the node stops."""
+        """Send all held messages to the side that had their slot, because the node is stopping."""
         self._aim = self._slots
         self._release()
         self._home.flush()

@@ -1,8 +1,8 @@
-"""ZeroMQ sockets on the event loop: encrypted, and open to known keys only.
+"""ZeroMQ sockets on the event loop, encrypted and open only to known keys.
 
-Plain sockets without waiting, read when their descriptor says so. That is as fast as a thread of
-their own, since messages come in batches, and the queue of a run needs no lock. ZeroMQ encrypts and
-beats its heart in a thread that it has anyway, so a busy loop is not taken for a dead one.
+These are plain non-blocking sockets, read when their descriptor is ready. That is as fast as a
+dedicated thread, since messages come in batches, and a run's queue needs no lock. ZeroMQ encrypts
+and sends heartbeats in its own I/O thread, so a busy loop is not mistaken for a dead one.
 """
 
 from __future__ import annotations
@@ -25,28 +25,28 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 PER_TURN = 16
-"""Messages that are read before the loop does something else."""
+"""The number of messages that are read before yielding to the loop."""
 
 HEARTBEAT_MS = 250
 SILENT_MS = 2000
-"""A connection without a sign of life for so long is given up, as the pulse of a worker is."""
+"""A connection that is silent for this long is dropped, the same as a worker's heartbeat."""
 
 RECEIVER_SILENT_MS = 600_000
-"""The same at the receiving end. ZeroMQ takes only a whole frame for a sign of life, and a large
-one takes long on a slow link; the sender hears heartbeats meanwhile, and notices a cut itself."""
+"""The same at the receiving end. Only a complete frame resets ZeroMQ's timeout, and a large one
+takes long on a slow link; the sender gets heartbeats meanwhile, and detects an outage itself."""
 
 RECONNECT_MS = (20, 1000)
-"""First and longest wait before a lost connection is tried again."""
+"""The initial and maximum reconnect delay."""
 
 CONNECT_LIMIT_MS, HANDSHAKE_LIMIT_MS = 2000, 8000
-"""Where packets are dropped, the system would try a connection less and less often, and ZeroMQ wait
-30 s for a handshake: a path that is back would be noticed late."""
+"""When packets are dropped, the system would back off its connection attempts, and ZeroMQ would
+wait 30 s for a handshake, so a restored path would be noticed late."""
 
 ZAP = "inproc://zeromq.zap.01"
-"""Where ZeroMQ asks whether a key is welcome (RFC 27/ZAP)."""
+"""The endpoint at which ZeroMQ authenticates keys (RFC 27/ZAP)."""
 
 Authorize = Callable[[bytes], str | None]
-"""Returns the name of who has a public key (CURVE, Z85), None when it is not welcome."""
+"""Returns the name for a public key (CURVE, Z85), or None to reject it."""
 
 
 TRIM_THRESHOLD, MMAP_THRESHOLD = (-1, 32_000_000), (-3, 4_000_000)
@@ -54,10 +54,10 @@ TRIM_THRESHOLD, MMAP_THRESHOLD = (-1, 32_000_000), (-3, 4_000_000)
 
 
 def keep_freed_memory() -> None:
-    """Keep freed memory for the next message, where the C library can (glibc).
+    """Make glibc retain freed memory for the next message.
 
-    It would else go back to the system after each large message and be fetched again for the next
-    one, page by page: half of the time that it takes to receive 64 KiB.
+    Otherwise it is returned to the system after each large message and faulted in again for the
+    next one, which is half of the time that it takes to receive 64 KiB.
     """
     import ctypes  # only a process with wires needs it
 
@@ -68,7 +68,7 @@ def keep_freed_memory() -> None:
 
 
 class LoopSocket:
-    """A ZeroMQ socket whose messages go to a function."""
+    """A ZeroMQ socket that passes incoming messages to a callback on the running loop."""
 
     def __init__(self, socket: zmq.Socket[bytes], hear: Callable[[list[bytes]], None]) -> None:
         self._loop = asyncio.get_running_loop()
@@ -81,7 +81,7 @@ class LoopSocket:
         self.look_soon()
 
     def send(self, frames: Sequence[Any]) -> bool:
-        """Send a message; False when nobody is connected."""
+        """Send a message; return False if no peer is connected."""
         import zmq
 
         if self._socket.closed:
@@ -93,7 +93,7 @@ class LoopSocket:
                 raise
             return False
         finally:
-            self.look_soon()  # the descriptor tells once, and sending may have heard it
+            self.look_soon()  # edge-triggered: sending may have consumed the event
         return True
 
     def look_soon(self) -> None:
@@ -122,7 +122,7 @@ class LoopSocket:
         self.look_soon()
 
     def close(self, linger_ms: int = 0) -> None:
-        """Close it; what was sent may take so long to go out."""
+        """Close the socket, allowing ``linger_ms`` for unsent messages."""
         if not self._socket.closed:
             self._selector.remove_reader(self._descriptor)
             self._socket.close(linger_ms)
@@ -133,7 +133,7 @@ def _prepare(socket: zmq.Socket[bytes], keys: CurveKeys) -> None:
     socket.curve_publickey, socket.curve_secretkey = keys.public, keys.secret
     socket.heartbeat_ivl = HEARTBEAT_MS
     socket.heartbeat_timeout = SILENT_MS
-    socket.sndhwm = socket.rcvhwm = 0  # the credit of the wires bounds what is on its way
+    socket.sndhwm = socket.rcvhwm = 0  # the wires' windows bound the data in flight
 
 
 def listen(
@@ -173,7 +173,7 @@ def listen_for_relay(socket: zmq.Socket[bytes]) -> int:
 def dial(
     context: zmq.Context[zmq.Socket[bytes]], keys: CurveKeys, address: str, public_key: bytes
 ) -> zmq.Socket[bytes]:
-    """Return a DEALER that connects to an address, and only to who has the key."""
+    """Return a DEALER for an address, which connects only to the owner of the key."""
     import zmq
 
     socket = context.socket(zmq.DEALER)
@@ -181,13 +181,13 @@ def dial(
     socket.curve_serverkey = public_key
     socket.reconnect_ivl, socket.reconnect_ivl_max = RECONNECT_MS
     socket.connect_timeout, socket.handshake_ivl = CONNECT_LIMIT_MS, HANDSHAKE_LIMIT_MS
-    socket.immediate = True  # nothing waits in it for a connection: it would be lost unseen
+    socket.immediate = True  # do not queue without a connection: that could be lost unnoticed
     socket.ipv6 = "[" in address
     return socket
 
 
 def redial(socket: zmq.Socket[bytes], address: str) -> None:
-    """Connect a DEALER again that was refused."""
+    """Reconnect a DEALER that was rejected."""
     import zmq
 
     with suppress(zmq.ZMQError):  # ZeroMQ has given the connection up, but may know the address
@@ -196,11 +196,11 @@ def redial(socket: zmq.Socket[bytes], address: str) -> None:
 
 
 def doorkeeper(context: zmq.Context[zmq.Socket[bytes]], authorize: Authorize) -> LoopSocket:
-    """Answer ZeroMQ's question who may connect."""
+    """Start the ZAP handler, which decides which keys may connect."""
     import zmq
     from zmq.utils import z85
 
-    refused: deque[list[bytes]] = deque(maxlen=100)  # they ask again and again
+    refused: deque[list[bytes]] = deque(maxlen=100)  # warn once per key
 
     def judge(frames: list[bytes]) -> None:
         version, request, _, address, _, mechanism, *credentials = frames
@@ -223,7 +223,7 @@ def doorkeeper(context: zmq.Context[zmq.Socket[bytes]], authorize: Authorize) ->
 def watch(
     socket: zmq.Socket[bytes], connected: Callable[[], None], lost: Callable[[str], None]
 ) -> LoopSocket:
-    """Tell of each connection of a DEALER, and why it was lost or refused."""
+    """Monitor a DEALER, and report each connection, disconnection and rejection."""
     import zmq
     from zmq.utils.monitor import parse_monitor_message
 

@@ -15,18 +15,18 @@ from vgd_kernel.model.paths import getter
 from vgd_kernel.services.parcels import Parcel
 
 TO_ALL = "*"
-"""Instead of the name of a key: every copy of the receiving part gets each message."""
+"""A pseudo key that sends each message to every receiving replica."""
 
 
 Pack = Callable[[Message], Parcel]
-"""Makes a parcel; raises a `MessageError` when a message cannot travel, or is too large."""
+"""Serializes a message; raises `MessageError` if that is impossible or it is too large."""
 
 
 class Wire:
-    """Hands messages to the copies of the receiving part, wherever they are.
+    """Distributes messages to the receiving replicas, wherever they run.
 
-    Order holds on each lane: among all messages of one value of the key, or among all when there
-    is one copy. While the number of copies changes, what was sent before keeps its lane.
+    Order is preserved per lane: among all messages with one key value, or among all messages if
+    there is one replica. When the replica count changes, earlier messages stay in their lanes.
     """
 
     def __init__(
@@ -41,18 +41,18 @@ class Wire:
         lost: Callable[[Lost], None],
         refused: Callable[[str], None],
     ) -> None:
-        """Begin without a receiver: messages wait.
+        """Start without a receiver, so that messages are queued.
 
         Args:
-            packer: Returns what makes parcels, for receivers that know Arrow or for any.
-            add_lane: Makes the lane with an index.
-            drop_lane: Takes over a lane, with the messages in it, when the wire is closed.
+            packer: Returns the pack function, given whether all receivers support Arrow.
+            add_lane: Creates the lane with an index.
+            drop_lane: Takes over a lane, with its messages, when the wire is closed.
             find_link: Returns the connection to a worker.
-            epoch: Of the sending copy; receivers refuse one that is older than they know.
-            key: Property of ``msg`` whose value decides for the copy; empty: in turn; or `TO_ALL`.
-            pressed: Told when the wire cannot take more, and when it can again.
-            lost: Told of messages that were given up.
-            refused: Told why a receiver takes nothing from here.
+            epoch: The sending replica's epoch; receivers refuse one older than they have seen.
+            key: The ``msg`` property that selects a replica; empty for round-robin; or `TO_ALL`.
+            pressed: Called when backpressure starts or stops.
+            lost: Called when messages are lost.
+            refused: Called with the reason when a receiver rejects this sender.
         """
         self._packer = packer
         self._pack = packer(False)
@@ -78,19 +78,19 @@ class Wire:
 
     @property
     def taken(self) -> int:
-        """How many messages it was given, but for those of this turn of the loop."""
+        """The number of messages sent, excluding those of the current loop iteration."""
         lanes = self.lanes[:1] if self._to_all else self.lanes
         return sum(lane.taken for lane in lanes)
 
     def send(self, msg: Message) -> None:
-        """Take a message.
+        """Queue a message.
 
         Raises:
-            MessageError: It cannot travel, or is too large.
+            MessageError: It cannot be serialized, or is too large.
         """
         parcel = self._pack(msg)
         lane = self._only
-        if lane is not None:  # `Lane.give`, written out: this is called for each message
+        if lane is not None:  # `Lane.give`, inlined: this is called for each message
             lane.given.append(parcel)
             if len(lane.given) == 1:
                 lane.call_soon(lane.flush)
@@ -104,7 +104,7 @@ class Wire:
             self.lanes[zlib.crc32(value) % len(self._copies)].give(parcel)
 
     def renew(self, epoch: int) -> None:
-        """Take another epoch; the receivers are told."""
+        """Switch to another epoch, and notify the receivers."""
         self.epoch = epoch
         for lane in self.lanes:
             lane.renew()
@@ -114,13 +114,9 @@ class Wire:
         return self._copies[index % len(self._copies)]
 
     def lead(self, peers: Sequence[Peer | None]) -> None:
-        """Send to other copies, or the same ones elsewhere.
+        """Set the location of each receiving replica; unacknowledged messages are resent there.
 
-        What was not acknowledged is sent again there.
-
-        Args:
-            peers: Where each copy runs; messages for one that runs nowhere (None) wait, as all do
-                without any.
+        Messages for a replica without a location (None) wait, as all do if ``peers`` is empty.
         """
         before = [self.copy_at(index) for index in range(len(self.lanes))]
         links = [None if peer is None else self._find_link(peer) for peer in peers] or [None]
@@ -135,31 +131,31 @@ class Wire:
                 lane.renew()  # another copy, perhaps on the same worker
 
     def grow(self, count: int) -> None:
-        """Have at least so many lanes."""
+        """Add lanes until there are at least ``count``."""
         while len(self.lanes) < count:
             self.lanes.append(self._add_lane(self, len(self.lanes)))
 
     def greeted(self) -> None:
-        """Pack for what all receivers read."""
+        """Choose the encoding that all receivers support."""
         self._pack = self._packer(all(lane.arrow for lane in self.lanes))
 
     def when_settled(self, call: Callable[[], None]) -> bool:
-        """Call when nothing is left of what was sent until now; False when that is so already."""
+        """Call back once all messages so far are settled; False if they already are."""
         return when_all((lane.when_settled for lane in self.lanes), call)
 
     def when_safe(self, call: Callable[[], None]) -> bool:
-        """Call when all that was sent until now is on disk or settled; False if it is already."""
+        """Call back once all messages so far are on disk or settled; False if they already are."""
         return when_all((lane.when_safe for lane in self.lanes), call)
 
     def press(self, lane: Lane, *, full: bool) -> None:
-        """Take note that a lane cannot take more, or can again."""
+        """Handle the start or end of backpressure on a lane."""
         before = self.full
         (self._full.add if full else self._full.discard)(lane)
         if self.full != before:
             self._pressed(self.full)
 
     def close(self) -> None:
-        """End; the messages that wait stay in their logs, as backlogs."""
+        """Close the wire; queued messages stay in their logs as backlogs."""
         for lane in self.lanes:
             if lane.owner is self:
                 lane.flush()

@@ -1,4 +1,4 @@
-"""What a worker does for itself: it reports how it is, and looks for a server when none speaks."""
+"""A worker's background loops that need no server: status reports and reconnection."""
 
 from __future__ import annotations
 
@@ -20,24 +20,24 @@ if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
 
 ALONE_AFTER_S = 3.0
-"""A server speaks every second; after this long without a word the worker is alone."""
+"""A server polls every second; after this long without a request the worker is offline."""
 
 REPORT_S = 0.5
-"""How often the worker looks whether its report has changed."""
+"""How often the worker checks whether its report has changed."""
 
 KNOCK_S = (1.0, 30.0)
-"""First and longest pause between two rounds of the servers' doors."""
+"""The initial and maximum delay between attempts to reach the enrollment endpoints."""
 
 logger = logging.getLogger(__name__)
 
 
 class Autonomy:
-    """The loops of a worker that need no server.
+    """Writes the worker's status report, and looks for a server while the worker is offline.
 
     Attributes:
-        endpoint: Where servers reach the worker now; None between two addresses.
-        is_revoked: Whether a server has said that this worker is not welcome any more.
-        table_problems: Returns sentences about its tables, for the report.
+        endpoint: The worker's current endpoint; None while its address changes.
+        is_revoked: Whether a server has reported that this worker's certificate is revoked.
+        table_problems: Returns warnings about its tables, for the report.
     """
 
     def __init__(self, host: FlowHost, membership: Membership, identity: Identity | None) -> None:
@@ -51,7 +51,7 @@ class Autonomy:
 
     @property
     def is_alone(self) -> bool:
-        """Whether no server has spoken lately; a connection that is open proves nothing."""
+        """Whether no server has sent a request recently; an open connection proves nothing."""
         if self.endpoint is not None and self.endpoint.pace:  # silence closes its connection
             return not self.endpoint.connected
         heard = self.endpoint.heard if self.endpoint is not None else None
@@ -60,7 +60,7 @@ class Autonomy:
     async def seek_servers(
         self, on_revoked: Callable[[], None], proxy: Proxy | None = None
     ) -> None:
-        """Knock at the servers' doors whenever the worker is alone, until it is revoked."""
+        """Contact the enrollment endpoints whenever the worker is offline, until it is revoked."""
         from vgd_kernel.features.deployments.worker.returning import knock
 
         assert self._identity is not None
@@ -80,7 +80,7 @@ class Autonomy:
         on_revoked()
 
     async def report(self, home: Home) -> None:
-        """Keep the report in the home up to date, and catch up on its files, until cancelled."""
+        """Update the status file and retry failed disk writes, until canceled."""
         file = await asyncio.to_thread(SelfReport, home.folder)
         heard = file.before.get("heard")
         while True:

@@ -1,4 +1,4 @@
-"""The operation ``backlogs``: a server says where backlogs go, and learns which ones there are.
+"""The worker's ``backlogs`` operation, which routes its backlogs and reports on them.
 
 The server's side is `vgd_kernel.features.deployments.control.backlogs`.
 """
@@ -24,14 +24,14 @@ logger = logging.getLogger(__name__)
 
 
 async def tend_backlogs(exchange: Exchange | None, request: Mapping[str, Any]) -> Json:
-    """Carry out a server's decisions, and return `Backlogs.report` with ``losses`` and ``dead``.
+    """Execute a server's decisions, and return `Backlogs.report` with ``losses`` and ``dead``.
 
     Args:
-        exchange: Of the worker.
-        request: Each part names logs. ``routes``: the channel and the peers to send to.
-            ``stored``: the number up to which the dead-letter queue has the messages. ``dead``:
-            the reason why the next messages are wanted for that queue. ``discard``: a list of
-            those whose deployment was removed. With ``adopt``, unused logs are adopted at once.
+        exchange: The worker's exchange.
+        request: Each key maps or lists log names. ``routes``: the channel and the peers to send to.
+            ``stored``: the number up to which the dead-letter queue has the messages. ``dead``: why
+            the next messages should go to that queue. ``discard``: the logs of removed deployments.
+            With ``adopt``, unused logs are adopted immediately.
     """
     assert exchange is not None, "only a worker with an exchange has this capability"
     backlogs = exchange.backlogs
@@ -71,7 +71,7 @@ def _dead_letters(exchange: Exchange, backlog: Backlog, reason: str) -> Json | N
 
 
 def _loss(exchange: Exchange, backlog: Backlog, lost: Lost) -> Json:
-    """Return messages that were given up; those that still exist as a dead letter per target."""
+    """Describe lost messages, with a dead letter per target for those that still exist."""
     about = backlog.lane.log.label.about
     targets = crossing_of(about["crossing"]).targets
     messages = [

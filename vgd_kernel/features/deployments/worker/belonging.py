@@ -14,7 +14,7 @@ from pathlib import Path
 from vgd_kernel.system.files import write_private
 
 FILE = "cluster"
-"""In the folder of an identity: the cluster's id, then its schedulers, one in a line."""
+"""The file in an identity folder with the cluster's ID and then its schedulers, one per line."""
 
 MOST_SCHEDULERS = 16
 
@@ -22,15 +22,19 @@ logger = logging.getLogger(__name__)
 
 
 class Belonging:
-    """The note of one worker.
+    """The saved record of which cluster a worker belongs to.
+
+    The servers of two folders can share an authority and still be separate clusters. A server sends
+    its cluster ID when it links a worker, which saves it with the schedulers that it has used. A
+    worker that is started with a different scheduler is meant for another cluster.
 
     Attributes:
-        cluster: Its id. Empty when any will do; one that nobody shares while the worker waits for
-            the server of the scheduler that it was given.
+        cluster: The cluster's ID. Empty if any will do; a random one while the worker waits for the
+            server of the scheduler that it was started with.
     """
 
     def __init__(self, folder: Path, scheduler: str) -> None:
-        """Read the note in a folder; ``scheduler`` is what the worker starts with, or empty."""
+        """Load the record; ``scheduler`` is the one that the worker starts with, or empty."""
         self._file = folder / FILE
         self._scheduler = scheduler
         self._lines: list[str] = []
@@ -42,7 +46,7 @@ class Belonging:
             self.cluster = secrets.token_hex(8) if scheduler else ""
 
     def note(self, cluster: str, scheduler: str = "") -> None:
-        """Belong to a cluster from now on, and remember a scheduler of it."""
+        """Save the worker's cluster, and remember one of its schedulers."""
         self.cluster = cluster
         known = self._lines[1:] if self._lines[:1] == [cluster] else []
         schedulers = dict.fromkeys(filter(None, (self._scheduler, scheduler, *known)))

@@ -1,9 +1,9 @@
-"""The worker's end of a link: listens, checks the token, carries out what servers ask.
+"""The worker's end of a link, which authenticates servers and executes their requests.
 
-A request is ``{"id", "op", ...}``, its answer ``{"id", "result"}`` or ``{"id", "error"}``.
-Without being asked the worker pushes ``{"push", "name", "epoch", ...}``, where ``push`` is one of
-``records``, ``frame`` and ``state``, and ``{"push": "routes", "routes"}`` to a server that has a
-gateway. A connection whose hello says ``tunnel`` carries HTTP requests instead.
+A request is ``{"id", "op", ...}``, and its response ``{"id", "result"}`` or ``{"id", "error"}``.
+The worker also pushes ``{"push", "name", "epoch", ...}``, where ``push`` is one of ``records``,
+``frame`` and ``state``, and ``{"push": "routes", "routes"}`` to a server that has a gateway. A
+connection whose hello has ``tunnel`` carries HTTP requests instead.
 """
 
 from __future__ import annotations
@@ -45,10 +45,10 @@ if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
 
 HELLO_LIMIT_S = 5.0
-"""A connection that does not say hello within this time is closed."""
+"""A connection that sends no hello within this time is closed."""
 
 STALL_LIMIT_S = 10.0
-"""A server that takes no state for so long is cut off: the worker's own disk waits behind it."""
+"""A server that reads no state for this long is disconnected: it blocks local disk writes."""
 
 UPLINK_STALL_LIMIT_S = 45.0
 """The same for a device, whose buffers show progress only in steps of some 300 kB."""
@@ -57,7 +57,7 @@ logger = logging.getLogger(__name__)
 
 
 class Endpoint:
-    """Lets servers use a flow host."""
+    """The RPC listener through which servers control a flow host."""
 
     def __init__(
         self,
@@ -70,20 +70,21 @@ class Endpoint:
         mesh: MeshSettings | None = None,
         scheduler: str = "",
     ) -> None:
-        """Serve a flow host.
+        """Create the endpoint without listening.
 
         Args:
-            host: Where the flows run.
-            card: Who this worker is; a port of 0 is filled in by `start`.
-            on_shutdown: Called when a server asks the worker to end.
+            host: Runs the flows.
+            card: This worker's card; a port of 0 is filled in by `start`.
+            on_shutdown: Called when a server asks the worker to exit.
             on_scheduler: Called with an address when the Dask scheduler has moved.
-            identity: Who we are: only servers of its authority are listened to, by TLS.
-            mesh: Whether and how this worker joins the mesh; it does not when None.
-            scheduler: What it starts with, which says whose it is; empty: any server's.
+            identity: This worker's identity, which enables TLS and admits only its authority's
+                servers.
+            mesh: The mesh settings; None to stay out of the mesh.
+            scheduler: The initial scheduler, which determines the cluster; empty for any.
         """
         self.card = card
         self.silent_since = time.monotonic()
-        self.heard: tuple[str, float] | None = None  # the server that spoke last, and when
+        self.heard: tuple[str, float] | None = None  # the last server to send a request, and when
         self.busy_limit_s: float | None = None  # as the server has set it
         self.uplink: Uplink | None = None
         self.table_progress: Callable[[], dict[str, Any]] = dict  # for the heartbeat
@@ -97,11 +98,11 @@ class Endpoint:
         self._meshing = WorkerMesh(mesh, identity, host.exchange, on_scheduler, scheduler)
         self._lease = Lease()
         self._leaders = Leaders(identity.folder if identity else None, on_scheduler)
-        self._keeper: Channel | None = None  # who renewed the lease last
+        self._keeper: Channel | None = None  # the connection that last renewed the lease
         self._free: list[str] = []
         self._stock = Stock()
         self._vitals = OwnVitals()
-        self._states: dict[str, tuple[int, dict[StateKey, bytes]]] = {}  # for starts that come
+        self._states: dict[str, tuple[int, dict[StateKey, bytes]]] = {}  # sent ahead of a start
         self._tasks = TaskSet("endpoint")
         self._channels: set[Channel] = set()
         self._listener: asyncio.Server | None = None
@@ -127,11 +128,11 @@ class Endpoint:
 
     @property
     def mesh(self) -> Mesh | None:
-        """This worker as a member of the mesh, once it has started; None when it is none."""
+        """This worker's mesh node once it has started; None if it is not a member."""
         return self._meshing.mesh
 
     async def _mind_lease(self) -> None:
-        """Let what must run once stand still while the lease is out."""
+        """Pause single-instance replicas while the lease is expired."""
         self._host.check_lease = self._check_lease
         while True:
             await asyncio.sleep(LEASE_CHECK_S)
@@ -142,16 +143,16 @@ class Endpoint:
 
     @property
     def connected(self) -> bool:
-        """Whether a server is there now."""
+        """Whether a server is connected."""
         return bool(self._channels)
 
     def expel(self, reason: str) -> None:
-        """End this worker with an error."""
+        """Make this worker exit with an error."""
         self.expulsion = reason
         self._on_shutdown()
 
     def announce_shutdown(self) -> None:
-        """Tell the servers that this worker ends in good order; older ones ignore it."""
+        """Notify the servers of a clean shutdown; older ones ignore it."""
         for channel in self._channels:
             channel.write({"shutdown": True})
 
@@ -237,7 +238,7 @@ class Endpoint:
             answer["result"] = await self._carry_out(channel, request)
         except VgdError as error:
             answer["error"] = _describe(error)
-        except Exception as error:  # boundary: the server gets the error, the worker goes on
+        except Exception as error:  # boundary: report it to the server and keep running
             logger.exception("request %s failed", request.get("op"))
             answer["error"] = {"kind": "PlatformError", "text": f"{type(error).__name__}: {error}"}
         if self._host.http is not None:
@@ -304,7 +305,7 @@ class Endpoint:
                 self._follow(channel, name, after=request["after"])
                 self._follow_state(channel, name, version=request.get("state_version", -1))
                 return None
-            case "state":  # goes before a start whose state is too much for one request
+            case "state":  # precedes a start whose state is too large for one request
                 epoch, values = self._states.get(name, (0, {}))
                 values = values if epoch == request["epoch"] else {}
                 self._states[name] = request["epoch"], {**values, **_values(request["values"])}
@@ -340,7 +341,7 @@ class Endpoint:
                 )
 
     def _beat(self, since: float | None, free: list[str]) -> dict[str, Any]:
-        """Renew the lease and tell how this worker is."""
+        """Renew the lease, and return this worker's health metrics."""
         if since is not None:
             self._lease.renew(since)
             self._free = free
@@ -361,7 +362,7 @@ class Endpoint:
         return self._identity
 
     async def _trust(self, identity: Identity, request: dict[str, Any]) -> None:
-        """Take a certificate or a revocation list; who is revoked has to end."""
+        """Apply a new certificate or revocation list; shut down if this worker is revoked."""
         if request.get("barred"):
             await self._host.bar(request["barred"])
         identity.take(

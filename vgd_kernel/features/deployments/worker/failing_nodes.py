@@ -48,7 +48,7 @@ class _Window:
 
 
 class FailingNodes:
-    """Those of one run. Errors that a catch node handles do not count."""
+    """Detects the failing nodes of one run. Errors that a catch node handles do not count."""
 
     def __init__(self, run: Run) -> None:
         self._run = run

@@ -1,19 +1,19 @@
-"""The home of a worker: the folder where it keeps what it needs to go on after a reboot.
+"""A worker's data directory (its *home*), which lets it resume flows after a reboot.
 
     workers/CLUSTER/NAME/
-        lock             held by the process that lives here
+        lock             held by the process that uses this directory
         status.json      what `vgd worker status` prints
         address          where other workers last sent their messages
-        clone            empty; there after a server has refused this worker as a clone
+        clone            empty; exists after a server has rejected this worker as a clone
         versions/        the versions that a server has installed (`features.upgrades`)
         DIGEST.order     an order with its secrets and environment, encrypted
         DIGEST.sqlite    the node states and contexts of that flow
-        DIGEST.behind    empty; there while a server has newer state, because this disk was full
+        DIGEST.behind    empty; exists while a server has newer state, because this disk was full
     workers/CLUSTER/.wires/
         the logs of wires, shared by the cluster's workers on this machine
 
-The key lies with the user's other secrets, outside the home. A disk that is full or damaged never
-stops a flow: the worker says what it could not keep or read, and goes on.
+The key is stored with the user's other secrets, outside this directory. A full or corrupt disk
+never stops a flow: the worker reports what it could not write or read, and keeps running.
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ if TYPE_CHECKING:
 
 
 class Home:
-    """An open home.
+    """An open, locked data directory.
 
     Attributes:
-        folder: Where it is; its name is the worker's `WorkerCard.home`.
+        folder: Its path; its name is the worker's `WorkerCard.home`.
     """
 
     def __init__(self, folder: Path, key: bytes, lock: IO[bytes]) -> None:
@@ -52,10 +52,10 @@ class Home:
 
     @classmethod
     def open(cls, folder: Path, key_file: Path) -> Self:
-        """Move in; next door (``NAME+2``) when another process lives there. Blocks.
+        """Lock the folder, or the next free one (``NAME+2``) if it is in use. Blocks.
 
         Raises:
-            PlatformError: The folder or the key cannot be made.
+            PlatformError: The folder or the key cannot be created.
         """
         try:
             key = _read_key(key_file)
@@ -73,7 +73,7 @@ class Home:
         return cls(own, key, lock)
 
     def secret(self, purpose: str) -> bytes:
-        """Return 32 bytes that only this home knows, the same after a reboot."""
+        """Return 32 secret bytes for this directory and a purpose, stable across reboots."""
         return hmac.digest(self._key, f"{self.folder.name}/{purpose}".encode(), "sha256")
 
     @property
@@ -85,7 +85,7 @@ class Home:
         return "", 0
 
     def note_address(self, host: str, port: int) -> None:
-        """Remember them; without that, others learn the next ones from a server."""
+        """Save the wire address; if that fails, other workers learn the next one from a server."""
         if (host, port) != self.address:
             with contextlib.suppress(OSError):
                 write_private(self.folder / "address", json.dumps([host, port]).encode())
@@ -104,7 +104,7 @@ class Home:
                 (self.folder / "clone").unlink()
 
     def flow(self, name: str) -> SavedFlow:
-        """Return the files of a copy, which need not be there."""
+        """Return the saved files of a replica, which may not exist yet."""
         return self._flow_at(self.folder / f"{digest(name)}{ORDER_SUFFIX}")
 
     def _flow_at(self, path: Path) -> SavedFlow:
@@ -118,11 +118,11 @@ class Home:
         return [order for path in paths if (order := self._flow_at(path).load()) is not None]
 
     def problems(self) -> list[str]:
-        """Return what could not be written or read, in sentences."""
+        """Return messages about files that could not be written or read."""
         return [text for flow in self._flows.values() for text in flow.problems()]
 
     async def catch_up(self) -> None:
-        """Try again to write what the disk has refused."""
+        """Retry failed writes."""
         for flow in tuple(self._flows.values()):
             await flow.flush()
 
@@ -132,20 +132,20 @@ class Home:
             await flow.remove()
 
     def close(self) -> None:
-        """Move out; the files stay."""
+        """Close the files and release the lock."""
         for flow in self._flows.values():
             flow.close()
         self._lock.close()
 
 
 def home_folder(workers: Path, cluster: str, name: str) -> Path:
-    """Return where a worker lives; in another cluster it must not start the flows of this one."""
+    """Return a worker's data directory, which is separate for each cluster."""
     plain = re.sub(r"[^A-Za-z0-9_.-]|^\.", "_", name)[:63]
     return workers / digest(cluster) / (name if plain == name else f"{plain}-{digest(name)}")
 
 
 def is_in_use(folder: Path) -> bool:
-    """Tell whether another process has a home open."""
+    """Return whether another process has a data directory open."""
     if not (folder / "lock").exists():
         return False
     with _take(folder / "lock") or contextlib.nullcontext() as lock:
@@ -153,13 +153,13 @@ def is_in_use(folder: Path) -> bool:
 
 
 def wire_logs_folder(workers: Path, scheduler: str, identity: Identity | None) -> Path:
-    """Return where the workers of a cluster keep the logs of wires; no home has this name."""
+    """Return the folder for a cluster's wire logs; no data directory can have its name."""
     cluster = scheduler if identity is None else str(identity.authority.serial_number)
     return workers / digest(cluster) / ".wires"
 
 
 def digest(text: str) -> str:
-    """Return a short name for a text that may not be the name of a file."""
+    """Return a short hash of a string, for use as a file name."""
     return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:16]
 
 

@@ -1,4 +1,4 @@
-"""The flow host: the runs of one worker process, started and stopped by orders."""
+"""The flow host, which starts, updates and stops the runs of one worker process."""
 
 from __future__ import annotations
 
@@ -45,13 +45,14 @@ if TYPE_CHECKING:
     from vgd_kernel.features.environments.prepared import Prepared
 
 STOP_LIMIT_S = 5.0
-"""A run that takes longer to stop is left to itself; Node-RED waits 15 s for a node to close."""
+"""A run that takes longer to stop is abandoned; Node-RED waits 15 s for a node to close."""
 
 STRANGER_S = 3.0
-"""Whose key is unknown for so long is no worker that is faster than the server's word of it."""
+"""A key that is still unknown after this long is not a worker that connected ahead of its wiring.
+"""
 
 STRANGER_EVERY_S = 60.0
-"""How often deployments are told of strangers: anybody may knock, as often as he likes."""
+"""The rate limit for logging unknown senders, because anyone can connect at any rate."""
 
 SERVER_FIRST_S = 6.0
 """How long a flow whose saved state is behind a server's waits for that server after a reboot."""
@@ -60,12 +61,12 @@ logger = logging.getLogger(__name__)
 
 
 class FlowHost:
-    """Runs flows for servers. It knows nothing of Dask, and goes on without any server.
+    """Runs flows for servers. It does not depend on Dask, and keeps running without a server.
 
     Attributes:
-        exchange: Takes and sends messages of other workers, None without.
-        http: The HTTP routes of its flows; None when its services have no HTTP server.
-        activity: Which flow each thread is executing.
+        exchange: Sends and receives messages of other workers; None without wires.
+        http: The HTTP routes of its flows; None if its services have no HTTP server.
+        activity: Records the flow that each thread is executing.
         check_lease: Calls `hold`; it is called before a flow continues after a long call.
     """
 
@@ -77,15 +78,14 @@ class FlowHost:
         open_exchange: Callable[[Callable[[bytes], str | None]], Exchange] | None = None,
         home: Home | None = None,
     ) -> None:
-        """Host nothing yet.
+        """Create an empty host.
 
         Args:
-            registry: Node types of this worker.
-            services: What runs may ask for; protocol to implementation.
-            environment: The worker's own environment, seen by every flow.
-            open_exchange: Opens what takes and sends messages of other workers; it is given what
-                tells the name of a worker that may send, by its public key.
-            home: Keeps the flows that go on without a server; see `resume`.
+            registry: This worker's node types.
+            services: The services for runs, by protocol.
+            environment: The worker's environment, which every flow sees.
+            open_exchange: Opens the exchange, given the function that authorizes a sender's key.
+            home: Saves the flows that can run offline; see `resume`.
         """
         self._registry = registry
         self._services = services
@@ -107,27 +107,27 @@ class FlowHost:
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     def service(self, protocol: type) -> Any:
-        """Return one of the services that runs here may ask for."""
+        """Return the implementation of one of the services for runs."""
         return self._services[protocol]
 
     def hosted(self) -> list[dict[str, Any]]:
-        """Return what runs here: name, epoch, revision and problems of each."""
+        """Return the name, epoch, revision and problems of each running flow."""
         flows = self._flows.values()
         return [{**flow.to_json(), "when_alone": flow.order.when_alone} for flow in flows]
 
     def overview(self) -> list[dict[str, Any]]:
-        """Return what runs here, for a person at the device."""
+        """Return the running flows, for ``vgd worker status``."""
         return [flow.overview() for flow in self._flows.values()]
 
     async def resume(self) -> None:
-        """Start the flows that the home has kept, under the epochs that the server knows."""
+        """Start the flows saved in the data directory, under the epochs that the server knows."""
         if self._home is None:
             return
         orders = await asyncio.to_thread(self._home.orders)
         await self._import_types(entry for order in orders for entry in order.flow)
         if orders and self.http is not None:
             self.http.expect_server()
-        # A flow that may have ended the last process must not keep a server from stopping it.
+        # A flow that may have crashed the last process must not keep a server from stopping it.
         crashed = self.activity.at_last_exit
         late = [o for o in orders if self._home.flow(o.name).is_behind or o.name in crashed]
         for order in late:
@@ -135,7 +135,7 @@ class FlowHost:
         await asyncio.gather(*(self._resume(order) for order in orders if order not in late))
 
     async def meet_server(self) -> None:
-        """Leave it to a server to start what has not started yet; `hosted` is final then."""
+        """Cancel the delayed resumes, because a server has connected; `hosted` is then final."""
         self._has_server.set()
         await self._belated.wait(STOP_LIMIT_S)
 
@@ -154,7 +154,7 @@ class FlowHost:
             )
 
     async def _resume(self, order: Order) -> None:
-        # Nobody is there to be refused: a node that cannot start must not stop the others.
+        # There is no user to report to, so a node that cannot start must not stop the others.
         order = replace(order, resumptions=order.resumptions + 1, strict=False)
         try:
             await self.start(replace(order, wiring=self._led_here(order.wiring)))
@@ -164,14 +164,14 @@ class FlowHost:
             logger.error("Cannot restart %s: %s", order.name, error)
 
     def move(self, host: str) -> None:
-        """Take messages of other workers on another address of this machine."""
+        """Receive messages from other workers on another address of this machine."""
         assert self.exchange is not None
         self.exchange.move(host)
         for name, flow in self._flows.items():
             self.wire(name, self._led_here(flow.order.wiring))
 
     def _led_here(self, wiring: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Return a wiring whose ways to copies on this worker have its present address."""
+        """Return a wiring in which the peers on this worker have its current address."""
         if self.exchange is None:
             return wiring
         address, key = self.exchange.address, self.exchange.public_key.decode()
@@ -196,13 +196,10 @@ class FlowHost:
         return flow
 
     async def start(self, order: Order, *, kind: DeployKind = "nodes") -> HostedFlow:
-        """Run a flow, in place of an older epoch of the same deployment.
+        """Run a flow, replacing an older epoch of the same replica.
 
-        A run that is there takes the flow while it goes on, where it can (`HostedFlow.take`).
-
-        Args:
-            order: What to run.
-            kind: What a run that is there may restart.
+        An existing run is updated in place where possible (`HostedFlow.take`), and ``kind`` says
+        which of its nodes restart.
 
         Raises:
             FlowError: The flow cannot be started, or a newer epoch of it runs here.
@@ -282,7 +279,7 @@ class FlowHost:
             services = {**options.services, HttpServer: self.http.open(order.name)}
             options = replace(options, services=services)
         saved = None if self._home is None else self._home.flow(order.name)
-        if saved is None or order.resumptions:  # what is resumed is on the disk already
+        if saved is None or order.resumptions:  # a resumed flow is already on disk
             return await HostedFlow.launch(order, self._registry, options, self.exchange, saved)
         await (saved.remove() if order.when_alone == "once" else saved.begin(order.state))
         try:
@@ -295,7 +292,7 @@ class FlowHost:
         return flow
 
     async def _save(self, flow: HostedFlow) -> None:
-        """Have a flow on the disk if it goes on without a server, and off the disk if not."""
+        """Save a flow to disk if it can run offline; otherwise remove it from disk."""
         if self._home is None:
             return
         saved = self._home.flow(flow.order.name)
@@ -309,14 +306,14 @@ class FlowHost:
         await saved.save(flow.order)
 
     async def _import_types(self, flow: Iterable[Entry]) -> None:
-        """Import node types beside the loop: it takes up to a second, and other flows run here."""
+        """Import node types in a thread: it takes up to a second, and other flows run here."""
         types = {entry["type"] for entry in flow} - self._types - STRUCTURAL_TYPES
         types = {type for type in types if not type.startswith(SUBFLOW_PREFIX)}
         self._types |= types
 
         def import_all() -> None:
             for type in types:
-                with contextlib.suppress(PlatformError):  # the start of the flow tells of it
+                with contextlib.suppress(PlatformError):  # starting the flow reports it
                     self._registry.get(type)
 
         if types:
@@ -325,7 +322,7 @@ class FlowHost:
     async def _taken(
         self, running: HostedFlow, order: Order, kind: DeployKind, folder: RunFolder
     ) -> bool:
-        """Let a run take an order; False when it has to start anew."""
+        """Update a run in place; return False if it has to restart."""
         present = running.run.options.folder
         assert present is not None, "every run of a host has a folder"
         if not running.can_take(order) or not present.can_continue_as(folder):
@@ -341,7 +338,7 @@ class FlowHost:
         before_s, present.deployed_s = present.deployed_s, folder.deployed_s
         try:
             await running.take(order, kind)
-        except Exception:  # the boundary of the engine: it is reported, and all begun anew
+        except Exception:  # the engine's boundary: log the error and restart the run
             logger.exception("%s cannot be updated in place and is being restarted", order.name)
             return False
         if running.refused:
@@ -374,7 +371,7 @@ class FlowHost:
         logger.info("stopped %s, epoch %d", name, flow.order.epoch)
 
     async def bar(self, keys: Iterable[str]) -> None:
-        """Take no more messages from workers with these keys; their connections are broken off."""
+        """Block the workers with these keys, and drop their connections."""
         self._barred.update(keys)
         if self.exchange is not None:
             await self.exchange.readmit()
@@ -394,7 +391,7 @@ class FlowHost:
         return next((wires.senders[key] for wires in flows if key in wires.senders), None)
 
     def _tell_of_stranger(self, key: str) -> None:
-        """Write into the logs of deployments that somebody tried to send them messages."""
+        """Warn in the deployments' logs that an unknown sender tried to connect."""
         self._strangers = None
         if self._name_of(key) is not None:
             return
@@ -412,7 +409,7 @@ class FlowHost:
         self._strangers = None
 
     def wire(self, name: str, wiring: Mapping[str, Any]) -> None:
-        """Have the wires of a flow lead elsewhere."""
+        """Apply a new wiring to a flow."""
         flow = self.get(name)
         before = flow.order.wiring
         flow.wire(wiring)
@@ -429,7 +426,7 @@ class FlowHost:
         return self.get(name).send(node, msg)
 
     def hold(self, free: Collection[str], *, on: bool) -> None:
-        """Let all flows stand still, or go on, but for some that are free to go on in any case."""
+        """Pause or resume all single-instance flows, except those in ``free``."""
         self._check_due_s = time.monotonic() + 2 * LEASE_CHECK_S
         for name, flow in self._flows.items():
             flow.hold(on=on and name not in free and flow.order.when_alone == "once")
@@ -453,7 +450,7 @@ class FlowHost:
         }
 
     def leave(self, key: object) -> None:
-        """Forget a server that went away; the flows go on."""
+        """Unsubscribe a server that has disconnected; the flows keep running."""
         for flow in self._flows.values():
             flow.leave(key)
         if self.http is not None:
@@ -466,7 +463,7 @@ class FlowHost:
                 await self.stop(name)
 
     async def stop_all(self) -> None:
-        """Stop every flow; what the home has kept stays there."""
+        """Stop every flow, leaving its saved files in place."""
         await self._belated.close()
         await self._saving.wait(STOP_LIMIT_S)
         for name in tuple(self._flows):

@@ -1,4 +1,4 @@
-"""One flow that a worker hosts: its run, and what it told so far."""
+"""One replica on a worker: its run, saved state, wires and recorded events."""
 
 from __future__ import annotations
 
@@ -36,18 +36,18 @@ MOST_FAULTS = 100
 
 
 class HostedFlow:
-    """A run with its records. All calls on the loop that started it.
+    """A running replica. Use it only on the loop that started it.
 
     Attributes:
-        order: What it runs.
-        since_epoch: Of the order that it was launched with; later ones changed it in place.
-        since_s: Wall-clock time of its launch.
+        order: Its current order.
+        since_epoch: The epoch that it was launched with; later ones changed it in place.
+        since_s: The wall-clock time of its launch.
         is_resumed: Whether the worker launched it by itself, from its disk.
-        refused: Why the last order could not be taken; empty when it was.
-        document: What runs.
+        refused: Why the last order could not be applied; empty if it was.
+        document: The running flow.
         run: The run.
-        recording: What it has told so far.
-        wires: Its wires to other copies; None where there is no exchange.
+        recording: Its recent log lines and debug messages.
+        wires: Its wires to other replicas; None without an exchange.
     """
 
     def __init__(
@@ -96,10 +96,10 @@ class HostedFlow:
         """Start the flow of an order.
 
         Args:
-            order: What to run.
-            registry: Node types of this worker.
-            options: How to run it.
-            exchange: Takes and sends messages of other workers.
+            order: The order.
+            registry: This worker's node types.
+            options: The run's options.
+            exchange: Sends and receives messages of other workers.
             saved: Gets every change of its state.
 
         Raises:
@@ -141,32 +141,31 @@ class HostedFlow:
             self.wires.wires.prepare(run)
 
     def wire(self, wiring: Mapping[str, Any]) -> None:
-        """Have the wires lead elsewhere."""
+        """Apply a new wiring."""
         if self.wires is not None:
             self.wires.lead(wiring)
             self.wires.take(wiring, self.run)
-        # a wiring without ways out leaves those of before as they are
+        # a wiring without ``out`` entries leaves the previous ones unchanged
         whole = {**wiring, "out": wiring["out"] or self.order.wiring["out"]}
         self.order = replace(self.order, wiring=whole)
 
     def can_take(self, order: Order) -> bool:
-        """Tell whether another order differs in what can be changed while the run goes on."""
+        """Return whether another order can be applied in place."""
         if asked_by(self.order.flow) != asked_by(order.flow) or self.order.sandbox != order.sandbox:
             return False
         mine = (self.order.environment, self.order.stores, self.order.state_interval_s)
         return mine == (order.environment, order.stores, order.state_interval_s)
 
     async def take(self, order: Order, kind: DeployKind) -> None:
-        """Run the flow of another order; only what it changes is restarted.
+        """Apply another order in place, restarting only the nodes that it changes.
 
-        When it cannot be taken the present flow goes on, under the epoch of that order, and
-        `refused` says why.
+        If that fails, the current flow keeps running under the new epoch, and `refused` says why.
 
         Raises:
             PlatformError: The run has stopped.
         """
         self.refused = ""
-        order = replace(order, resumptions=self.order.resumptions)  # its numbers go on
+        order = replace(order, resumptions=self.order.resumptions)  # numbering continues
         document = FlowDocument(order.flow)
         if self.wires is not None:
             self.wires.wires.renew(order.epoch)
@@ -186,7 +185,7 @@ class HostedFlow:
                 self.wires.take(order.wiring, self.run)
 
     async def _refuse_left_out(self) -> None:
-        """Go back to the flow of before when a node did not start."""
+        """Restore the previous flow and raise if a node did not start."""
         try:
             refuse(self.run.problems, strict=True)
         except FlowInvalidError:
@@ -208,7 +207,7 @@ class HostedFlow:
         return [fault.to_json() for fault in faults[:MOST_FAULTS]]
 
     def hold(self, *, on: bool) -> None:
-        """Let the run stand still, or go on; what a person has paused stays as it is."""
+        """Pause or resume the run, without overriding a pause by a user."""
         if on and not self.run.debugger.paused:
             self.run.debugger.pause()
             self._is_held = True
@@ -217,7 +216,7 @@ class HostedFlow:
             self.run.debugger.unpause()
 
     def to_json(self) -> dict[str, Any]:
-        """Return who this is, what was left out, and why the last order was not taken."""
+        """Return its name, epoch, revision, problems and faults, and any refusal."""
         return {
             "name": self.order.name,
             "epoch": self.order.epoch,
@@ -228,7 +227,7 @@ class HostedFlow:
         }
 
     def overview(self) -> dict[str, Any]:
-        """Return what a person at the device wants to know of it."""
+        """Return its status, for ``vgd worker status``."""
         return {
             **self.to_json(),
             "problems": [
@@ -263,11 +262,11 @@ class HostedFlow:
         return whole or {"kind": "live", "nodes": {}, "events": []}
 
     def follow(self, key: object, push: PushRecords, *, after: int) -> None:
-        """Hand over the kept records after a number, then every new batch, until `leave`."""
+        """Push the buffered records after a number, then every new batch, until `leave`."""
         self.recording.follow(key, push, after=after)
 
     def watch(self, key: object, push: PushFrame) -> None:
-        """Hand over live frames, the first one whole, until `unwatch`."""
+        """Push live frames, starting with a complete one, until `unwatch`."""
         push(self.status())
         self._watchers[key] = push
         if self._frames is None:
@@ -277,7 +276,6 @@ class HostedFlow:
             self._next_frame_later()
 
     def unwatch(self, key: object) -> None:
-        """End the live frames of one watcher."""
         self._watchers.pop(key, None)
         if not self._watchers and self._frames is not None:
             self._frames.close()
@@ -287,13 +285,13 @@ class HostedFlow:
                 self._frame_handle.cancel()
 
     def leave(self, key: object) -> None:
-        """Forget a follower and watcher that went away."""
+        """Remove all subscriptions of a server that has disconnected."""
         self.recording.leave(key)
         self.state.leave(key)
         self.unwatch(key)
 
     async def stop(self) -> None:
-        """Stop the run and hand over its last records and frame."""
+        """Stop the run, and push its last records and frame."""
         try:
             await self.run.stop()
             if self.wires is not None:

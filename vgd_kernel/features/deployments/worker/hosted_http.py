@@ -30,7 +30,7 @@ from vgd_kernel.services.network.tunnel import refuse
 from vgd_kernel.system.http import LOOPBACK
 
 RETRY_S = 1.0
-"""How often a worker tries to get a port that it wants."""
+"""How often a worker retries a port that is in use."""
 
 logger = logging.getLogger(__name__)
 
@@ -39,7 +39,7 @@ Remove = Callable[[], None]
 
 @dataclass(frozen=True, slots=True)
 class GatewayNotice:
-    """What a server tells a worker about its gateway.
+    """A server's description of its gateway, as it affects this worker.
 
     Attributes:
         port: Where the gateway answers on the worker's machine; 0 on other machines.
@@ -61,6 +61,7 @@ class WorkerHttp:
     """
 
     def __init__(self, server: FlowHttpServer) -> None:
+        """Only the settings and port holders of ``server`` are used."""
         self.settings = server.settings
         self.routes = routes_of(server.settings)
         self.notice: GatewayNotice | None = None
@@ -101,7 +102,7 @@ class WorkerHttp:
         self._replicas.pop(replica, None)
 
     def find(self, replica: str) -> AsgiApp | None:
-        """Return what serves tunneled requests for a replica."""
+        """Return the ASGI app for a replica's tunneled requests."""
         server = self._replicas.get(replica)
         return None if server is None or server.routes.empty else server.serve
 
@@ -112,7 +113,7 @@ class WorkerHttp:
     def follow(
         self, key: object, push: Callable[[dict[str, Any]], None], notice: Mapping[str, Any]
     ) -> None:
-        """Take a server's notice, and push the routes of all replicas now and on every change."""
+        """Apply a server's notice, and push the routes of all replicas now and on every change."""
         self._followers[key] = push
         own = self.settings.http_port
         if notice["embedded"]:
@@ -125,7 +126,7 @@ class WorkerHttp:
         push(self._table())
 
     def leave(self, key: object) -> None:
-        """Forget a server that went away."""
+        """Unsubscribe a server that has disconnected."""
         if self._followers.pop(key, None) is not None:
             self._retry_later()
 
@@ -136,7 +137,7 @@ class WorkerHttp:
         self._release()
 
     def changed(self) -> None:
-        """Follow a change of routes.
+        """Report changed routes, and open or close the worker's port as needed.
 
         Raises:
             FlowError: The worker's port is in use, and no gateway makes up for that.
@@ -220,18 +221,18 @@ class ReplicaHttp(FlowHttpServer):
 
     @property
     def port(self) -> int:
-        """Where callers on this machine reach it; 0 when it serves nothing."""
+        """The port for callers on this machine; 0 if it serves nothing."""
         private, notice = super().port, self._worker.notice
         return private and (self._worker.own_port or (notice.port if notice else 0) or private)
 
     @property
     def scheme(self) -> str:
-        """That of `port`."""
+        """The URL scheme of `port`."""
         return self._worker.settings.scheme
 
     @property
     def direct_address(self) -> tuple[str, int]:
-        """Where a proxy reaches it without the gateway."""
+        """The address at which a proxy reaches it without the gateway."""
         worker, notice = self._worker, self._worker.notice
         is_direct = self.scheme == "http" and not (notice and notice.port)
         if super().port and worker.own_port and is_direct:
@@ -239,18 +240,18 @@ class ReplicaHttp(FlowHttpServer):
         return super().direct_address
 
     def add_route(self, route: HttpRoute) -> Remove:
-        """Serve a route; return what ends that."""
+        """Serve a route; return a function that removes it."""
         return self._share(super().add_route(route), lambda: self._worker.routes.add(route))
 
     def add_socket(self, path: str, handle: Callable[[MessageSocket], Awaitable[None]]) -> Remove:
-        """Accept WebSockets on a path; return what ends that."""
+        """Accept WebSockets on a path; return a function that removes it."""
         routes = self._worker.routes
         return self._share(
             super().add_socket(path, handle), lambda: routes.add_socket(path, handle)
         )
 
     def add_app(self, prefix: str, app: AsgiApp) -> Remove:
-        """Hand an application what comes below a path; return what ends that."""
+        """Mount an application at a path prefix; return a function that removes it."""
         apps = self._worker.routes.apps
         return self._share(super().add_app(prefix, app), lambda: apps.add(prefix, app))
 
@@ -288,7 +289,7 @@ class ReplicaHttp(FlowHttpServer):
             self._sockets.discard(send)
 
     def _close_sockets(self) -> None:
-        """End the tunneled WebSockets, as a listener does with its own when it closes."""
+        """Close the tunneled WebSockets, as a listener closes its own."""
         if self._sockets:
             events = (send({"type": "websocket.close", "code": 1012}) for send in self._sockets)
             closing = asyncio.gather(*events, return_exceptions=True)

@@ -1,4 +1,4 @@
-"""The wires of one copy on its worker, laid as the server says (see `wiring`)."""
+"""Applies the server's wiring (`control.wiring`) to one replica's wires on a worker."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from vgd_kernel.model.partitions import Crossing
 Json = dict[str, Any]
 
 UNWIRED: Mapping[str, Any] = {"out": [], "in": [], "senders": {}}
-"""What a copy without wires to others is told."""
+"""The wiring of a replica that has no wires to others."""
 
 SETTLE_LIMIT_S = 3.0
-"""A copy that is stopped waits so long until others have handled what it has sent."""
+"""How long a stopping replica waits for receivers to acknowledge its messages."""
 
 logger = logging.getLogger(__name__)
 
 
 class HostedWires:
-    """The wires of one copy on its worker.
+    """The wires of one replica, kept in sync with its wiring.
 
     Attributes:
         wires: What the run asks for its wires.
@@ -35,19 +35,12 @@ class HostedWires:
     """
 
     def __init__(self, exchange: Exchange, copy: str, epoch: int) -> None:
-        """Begin without wires.
-
-        Args:
-            exchange: Of the worker.
-            copy: Id of the copy.
-            epoch: Of its start.
-        """
         self.wires = RunWires(exchange, deployment_of(copy), epoch=epoch, copy=replica_of(copy))
         self.senders: Mapping[str, str] = {}
         self._taken: dict[str, Crossing] = {}
 
     def lead(self, wiring: Mapping[str, Any]) -> None:
-        """Lay the wires that begin here; before the nodes start that use them."""
+        """Set up the outgoing wires. Call it before the nodes that use them start."""
         self.senders = wiring["senders"]
         for out in wiring["out"]:
             self.wires.lead(
@@ -61,7 +54,7 @@ class HostedWires:
                 self.wires.aim(out["crossing"]["id"], out["slots"], out["key"])
 
     def take(self, wiring: Mapping[str, Any], run: Run) -> None:
-        """Take what comes over the wires that end here; when the nodes have started."""
+        """Start receiving on the incoming wires. Call it after the nodes have started."""
         self.wires.cut_unused()
         wanted = {}
         for data in wiring["in"]:

@@ -1,4 +1,4 @@
-"""What a worker knows of several servers: who leads, and where to look for the next leader."""
+"""Tracks the leading server from a worker, and searches for the next leader after a failover."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ from vgd_kernel.services.cluster.addresses import host_of
 from vgd_kernel.system.files import write_private
 
 SCHEDULERS = "schedulers.json"
-"""File in the folder of an identity: the Dask schedulers of all servers."""
+"""The file in an identity folder that lists the Dask schedulers of all servers."""
 
 LOOK_S = 0.5
-"""How often a worker without a leader knocks at them, and how long it waits for each."""
+"""The interval and the timeout with which a worker without a leader probes them."""
 
 logger = logging.getLogger(__name__)
 
 
 class Leaders:
-    """All calls on the loop of the endpoint."""
+    """The leadership terms and schedulers that a worker knows. Use it on the endpoint's loop."""
 
     def __init__(self, folder: Path | None, move: Callable[[str], None]) -> None:
-        """Begin with what is noted in a folder; ``move`` has the worker join a Dask scheduler."""
+        """Load the saved schedulers; ``move`` makes the worker join a Dask scheduler."""
         self._file = None if folder is None else folder / SCHEDULERS
         self._move = move
         self._terms: WeakKeyDictionary[Channel, int] = WeakKeyDictionary()
@@ -39,22 +39,22 @@ class Leaders:
         self._are_several = bool(self._schedulers)
 
     def hear(self, channel: Channel) -> None:
-        """Take a renewal of the lease; a server that has not greeted before is the only one."""
+        """Record a lease renewal; a server that has not announced a term is the only server."""
         self._are_several = channel in self._terms
 
     def leave(self, channel: Channel) -> bool:
-        """Forget a connection; tell whether another server may follow, so that no lease ends."""
+        """Forget a connection; return whether a successor may come, so that the lease stays."""
         self._terms.pop(channel, None)
         return self._are_several
 
     def greet(self, channel: Channel, term: int, schedulers: list[str], *, stays: bool) -> None:
-        """Hear from a leader, and hang up on those of earlier terms.
+        """Handle a leader's announcement, and disconnect the leaders of earlier terms.
 
         Args:
             channel: Its connection.
-            term: Its term; 0 when it has become the only server.
-            schedulers: Those of all servers, its own first.
-            stays: The worker is a server's own, and keeps that one's scheduler.
+            term: Its term; 0 if it has become the only server.
+            schedulers: The schedulers of all servers, the leader's first.
+            stays: The worker is embedded, and stays with its server's scheduler.
         """
         self._terms[channel] = term
         newest, self._are_several = max(self._terms.values()), term > 0
@@ -76,7 +76,7 @@ class Leaders:
         self._schedulers = schedulers
 
     async def search(self, is_led: Callable[[], bool]) -> None:
-        """Join the scheduler that answers whenever nobody leads us; only a leader runs one."""
+        """While there is no leader, join the scheduler that responds; only a leader runs one."""
         if not self._schedulers:
             await self._greeted.wait()
         while True:

@@ -1,4 +1,4 @@
-"""What a worker does as a member of the mesh."""
+"""A worker's membership in the mesh, and its record of the cluster that it belongs to."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 
 class WorkerMesh:
-    """Shows a worker's card to servers, follows the one that leads, and gives wires their detours.
+    """Serves a worker's card to servers, follows the leader, and provides detours for wires.
 
     Attributes:
-        mesh: The member; None before `start`, and when this worker is none.
+        mesh: The mesh node; None before `start`, and if this worker is not a member.
     """
 
     def __init__(
@@ -32,9 +32,9 @@ class WorkerMesh:
         on_scheduler: Callable[[str], None],
         scheduler: str = "",
     ) -> None:
-        """Prepare; ``on_scheduler`` is called with the Dask scheduler of each new leader.
+        """``on_scheduler`` is called with the Dask scheduler of each new leader.
 
-        With a ``scheduler`` the worker keeps to the cluster there; without, to the first it meets.
+        With a ``scheduler`` the worker stays in that cluster; otherwise in the first one it finds.
         """
         self._belonging = None if identity is None else Belonging(identity.folder, scheduler)
         self.mesh: Mesh | None = None
@@ -45,10 +45,10 @@ class WorkerMesh:
         self._scheduler = ""
 
     async def start(self, card: WorkerCard) -> None:
-        """Join the mesh if the settings say so.
+        """Join the mesh if the settings enable it.
 
         Raises:
-            PlatformError: They ask for it, and it cannot be had.
+            PlatformError: The settings require the mesh, but it is unavailable.
         """
         settings = self._settings
         if settings is not None and card.embedded:  # the port in the settings is its server's
@@ -58,7 +58,7 @@ class WorkerMesh:
         if mesh is None:
             return
         if self._belonging is not None and self._belonging.cluster != cluster:
-            mesh.belong(self._belonging.cluster)  # a server has spoken meanwhile
+            mesh.belong(self._belonging.cluster)  # a server has set it meanwhile
         from vgd_kernel.services.mesh.roster import id_of
 
         async def show_card(*_: object) -> dict[str, Any]:
@@ -72,7 +72,7 @@ class WorkerMesh:
             exchange.use_detours(mesh.detour)
 
     def belong(self, cluster: str) -> None:
-        """Keep to the cluster of the server that has linked this worker."""
+        """Commit to the cluster of the server that has linked this worker."""
         if self._belonging is not None:
             self._belonging.note(cluster)
         if self.mesh is not None:
@@ -87,7 +87,7 @@ class WorkerMesh:
             self._on_scheduler(self._scheduler)
 
     def report(self) -> dict[str, Any]:
-        """Return whom this worker is connected to, and how well, for the server's picture.
+        """Return this worker's connections and their quality, for the server's network view.
 
         A feature with connections of its own adds them by ``report()`` in its ``census.py``.
         """

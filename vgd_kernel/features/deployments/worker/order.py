@@ -1,4 +1,4 @@
-"""What a worker is told to run."""
+"""The order with which a server starts or updates a replica on a worker."""
 
 from __future__ import annotations
 
@@ -14,25 +14,26 @@ from vgd_kernel.model.placement import WhenAlone
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """What a worker is told to run.
+    """Everything that a worker needs to run one replica.
 
     Attributes:
-        name: Name of the deployment.
-        epoch: Grows with every start of the deployment.
-        revision: Number of the revision.
-        flow: Entries of the document.
+        name: The replica's ID.
+        epoch: Grows with every start of the replica.
+        revision: The revision's number.
+        flow: The document's entries.
         environment: Environment variables that the flow sees besides the worker's own.
-        state: What is kept of its node states and contexts.
-        state_interval_s: How often changes of them are handed on.
-        stores: Names of its context stores and whether they are kept; the first is the default.
-        strict: Refuse a flow with an error, and one of whose nodes cannot start.
-        wiring: Where its wires to other copies lead; see `deployments.control.wiring`.
-        when_alone: Unless it is ``once``, the flow goes on without a server, also after a reboot.
-        resumptions: How often the worker has started this epoch again by itself.
+        state: Its saved node states and contexts.
+        state_interval_s: How often changes to them are saved.
+        stores: Its context stores, and whether each is saved; the first is the default.
+        strict: Refuse a flow that has an error, or a node that cannot start.
+        wiring: Its wires to other replicas; see `deployments.control.wiring`.
+        when_alone: The offline behavior. Unless it is ``once``, the flow also resumes after a
+            reboot.
+        resumptions: How often the worker has restarted this epoch by itself.
         origin: The folder of the revision, as `Origin.to_json` writes it.
         is_local: The server started this worker, so they have the same files.
         sandbox: The ``policy`` that the server gives the flow, and the ``homes`` for its guard.
-        concealed: Names of the variables whose values are secret.
+        concealed: The names of the variables whose values are secret.
     """
 
     name: str
@@ -54,5 +55,5 @@ class Order:
 
     @property
     def first_number(self) -> int:
-        """Where records and versions of state begin: above those of the run before a reboot."""
+        """The base for record numbers and state versions, above those from before a reboot."""
         return self.resumptions << 32

@@ -1,4 +1,4 @@
-"""The address at which other machines reach a worker. It may appear after the boot, and change."""
+"""Finds the address at which other machines reach a worker; it may appear late, or change."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ LOOK_UP_LIMIT_S = 2.0
 
 
 def if_assigned(host: str) -> str:
-    """Return a host when this machine can listen on it now, else an empty text."""
+    """Return ``host`` if this machine can bind to it now, otherwise an empty string."""
     if not host:
         return ""
     try:
@@ -25,16 +25,16 @@ def if_assigned(host: str) -> str:
 
 
 class Reach:
-    """Looks for the address beside the loop, one look-up at a time."""
+    """Looks up the worker's address in a thread, one lookup at a time."""
 
     def __init__(self, host: str, last: str, mesh: MeshSettings | None) -> None:
-        """Take what is known.
+        """Create the finder.
 
         Args:
-            host: The address that a person has named; empty: any that reaches the scheduler.
-            last: The one of before the boot. It stays while nothing is known to be better, since
-                neighbours may be there when the way to the server is not.
-            mesh: Says where neighbours are while no scheduler is known.
+            host: The address that the user specified; empty for any that reaches the scheduler.
+            last: The address from before the reboot. It is used until a better one is known,
+                because neighbors may be reachable when the server is not.
+            mesh: Determines the address while no scheduler is known.
         """
         self._host = host
         self._last = last

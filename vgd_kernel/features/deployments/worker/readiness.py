@@ -1,4 +1,4 @@
-"""Whether a load balancer may send to a worker, and how the worker finishes what it was sent."""
+"""A worker's readiness probe for load balancers, and its graceful drain on shutdown."""
 
 from __future__ import annotations
 

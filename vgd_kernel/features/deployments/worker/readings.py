@@ -1,4 +1,4 @@
-"""What a worker reads of itself and its copies, and the samples that are made of it."""
+"""Collects the metrics of a worker's process and replicas, and converts them to samples."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def read_worker(host: FlowHost) -> Json:
 
 
 def worker_samples(host: FlowHost, name: str) -> list[Sample]:
-    """Return what a worker tells of itself and its copies on its own port."""
+    """Return the samples for a worker's own metrics port."""
     reading = read_worker(host)
     samples = process_samples(name, reading["process"])
     for copy, run in reading["copies"].items():

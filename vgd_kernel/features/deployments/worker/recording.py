@@ -1,4 +1,4 @@
-"""The records of a hosted flow: events in numbered batches, for the servers that follow it."""
+"""Buffers a replica's log lines and debug messages, and pushes them in numbered batches."""
 
 from __future__ import annotations
 
@@ -13,22 +13,22 @@ from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChange
 from vgd_kernel.services.exact import exact_parts, without_exact
 
 KEPT_RECORDS = 2000
-"""Records that a worker keeps for a server that is away; as many as the store keeps."""
+"""The records that a worker buffers for a disconnected server; as many as the store retains."""
 
 PENDING_EVENTS = 500
-"""Events between two batches; a flow that tells more loses the oldest of them, and says so."""
+"""The most events per batch; beyond that the oldest are dropped, with a warning."""
 
 MAX_RECORD_BYTES = 1_000_000
-"""A longer record is cut: the journal is for reading, data goes through nodes."""
+"""A longer record is truncated: the journal is for reading, and data goes through nodes."""
 
 PushRecords = Callable[[list[dict[str, Any]]], None]
 
 
 class Recording:
-    """Collects the events of one run. All calls on the loop of that run."""
+    """Collects the events of one run. Use it only on that run's loop."""
 
     def __init__(self, after: int = 0) -> None:
-        """Begin without records and followers; numbers follow ``after``."""
+        """Record numbers start after ``after``."""
         self._pending: deque[Event] = deque(maxlen=PENDING_EVENTS)
         self._arrived = 0
         self._flush_handle: asyncio.TimerHandle | None = None
@@ -37,7 +37,7 @@ class Recording:
         self._followers: dict[object, PushRecords] = {}
 
     def follow(self, key: object, push: PushRecords, *, after: int) -> None:
-        """Hand over the kept records after a number, then every new batch, until `leave`."""
+        """Push the buffered records after a number, then every new batch, until `leave`."""
         self.flush()
         missed = [record for record in self._records if record["seq"] > after]
         if missed:
@@ -49,7 +49,7 @@ class Recording:
         self._followers.pop(key, None)
 
     def observe(self, event: Event) -> None:
-        """Take an event into the next batch."""
+        """Add an event to the next batch."""
         if isinstance(event, StatusChanged):
             return
         self._pending.append(event)
@@ -59,7 +59,7 @@ class Recording:
             self._flush_handle = loop.call_later(1 / FRAMES_PER_SECOND, self.flush)
 
     def flush(self) -> None:
-        """Hand what has been observed to the followers now."""
+        """Push the pending events to the followers now."""
         if self._flush_handle is not None:
             self._flush_handle.cancel()
             self._flush_handle = None
@@ -86,7 +86,7 @@ class Recording:
 
 
 def _records(event: Event) -> list[dict[str, Any]]:
-    """Return an event as JSON, with the exact values of a message beside those of JSON."""
+    """Return an event's JSON records, with a message's exact values beside their JSON form."""
     records = to_records(event, numbers="marked")  # the API turns them into null by default
     if isinstance(event, DebugMessage) and len(records) == 1:  # else it has no JSON form
         exact = exact_parts(event.msg)
@@ -95,7 +95,7 @@ def _records(event: Event) -> list[dict[str, Any]]:
 
 
 def _cut(body: dict[str, Any]) -> dict[str, Any]:
-    """Return an event that fits into a record."""
+    """Truncate an event to fit into a record."""
     text = json.dumps(body)
     if len(text) > MAX_RECORD_BYTES and "exact" in body:
         return _cut(without_exact(body))

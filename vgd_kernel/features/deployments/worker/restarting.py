@@ -12,7 +12,7 @@ from vgd_kernel.system.process import replace_process
 
 @dataclass(slots=True)
 class Restart:
-    """How this process was started, and whether it starts again when the worker has stopped.
+    """The command that started this process, and whether to run it again after shutdown.
 
     Attributes:
         environment: Its variables, including the secrets that the worker drops.

@@ -1,7 +1,7 @@
-"""How a worker that no server reaches finds its way back: it knocks at the servers' doors.
+"""Reconnects a worker that no server reaches, through the servers' enrollment endpoints.
 
-A door asks for no valid certificate, so this works after the worker's has expired. The answer has a
-new certificate when one is due, the revocation list, and the scheduler that is to be joined now.
+An endpoint requires no valid certificate, so this works after the worker's has expired. The
+response has a new certificate if one is due, the revocation list, and the scheduler to join.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ from vgd_kernel.system.tasks import cancel_and_wait
 
 @dataclass(frozen=True, slots=True)
 class Welcome:
-    """What came of knocking.
+    """The result of contacting an enrollment endpoint.
 
     Attributes:
-        scheduler: Address to join; empty when no server has let us in.
-        is_revoked: The authority has taken this worker's certificates back.
-        problem: Why a server that answered was of no use; empty otherwise.
+        scheduler: The address to join; empty if no server admitted the worker.
+        is_revoked: The authority has revoked this worker's certificates.
+        problem: Why a server that responded could not be used; otherwise empty.
     """
 
     scheduler: str = ""
@@ -34,7 +34,7 @@ class Welcome:
 
 
 async def knock(identity: Identity, proxy: Proxy | None = None) -> Welcome:
-    """Ask all known doors at once, and take the first useful answer into the identity."""
+    """Contact all known endpoints concurrently, and apply the first useful response."""
     doors = preferred(identity.doors)
     asking = [asyncio.ensure_future(_ask(identity, door, proxy)) for door in doors]
     problem = ""

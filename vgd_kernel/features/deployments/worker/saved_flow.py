@@ -29,12 +29,12 @@ logger = logging.getLogger(__name__)
 
 
 class SavedFlow:
-    """Follows a run. What the disk refuses waits in memory for the next `flush`.
+    """Mirrors a run to disk. Data that cannot be written stays in memory for the next `flush`.
 
     Attributes:
-        is_saving: Whether the flow is to be on the disk.
-        warn: Gets a sentence when the disk begins to refuse.
-        damage: What `load` could not read; empty when it could.
+        is_saving: Whether the flow should be on disk.
+        warn: Gets a warning when writes start to fail.
+        damage: Why `load` failed; empty if it did not.
     """
 
     def __init__(self, path: Path, key: bytes) -> None:
@@ -53,7 +53,7 @@ class SavedFlow:
         self._lock = asyncio.Lock()
 
     def problems(self) -> list[str]:
-        """Return what could not be read or written, in sentences."""
+        """Return messages about files that could not be read or written."""
         return [text for text in (self.damage, self._refusal) if text]
 
     def load(self) -> Order | None:
@@ -82,14 +82,14 @@ class SavedFlow:
         return replace(order, state=state)
 
     async def begin(self, state: Mapping[StateKey, bytes]) -> None:
-        """Save this state in place of what is there, and the changes that follow."""
-        if not self.is_saving:  # what lies there is of another run, or damaged
+        """Replace the saved state with this one, and save the changes that follow."""
+        if not self.is_saving:  # existing files are from another run, or corrupt
             await self.remove()
         self.is_saving = True
         await self.write(state, whole=True)
 
     async def write(self, batch: Mapping[StateKey, bytes | None], *, whole: bool) -> None:
-        """Save changes of the state; ``whole``: all other values are no more."""
+        """Save changes to the state; with ``whole``, delete all other values."""
         if not self.is_saving:
             return
         if whole:
@@ -99,31 +99,30 @@ class SavedFlow:
         await self.flush()
 
     def is_current(self) -> bool:
-        """Tell whether the disk has the flow, and took the last write."""
+        """Return whether the flow is on disk and the last write succeeded."""
         return self.is_saving and not self._refusal
 
     @property
     def is_behind(self) -> bool:
-        """Whether a server got changes of the state that the disk refused."""
+        """Whether a server has state changes that could not be written to disk."""
         return self._behind_path.exists()
 
     async def mirror(
         self, batch: Mapping[StateKey, bytes | None], *, whole: bool, is_sent: bool
     ) -> None:
-        """Do what `write` does; ``is_sent``: a server gets the batch next."""
+        """Like `write`; ``is_sent`` means that a server gets the batch next."""
         await self.write(batch, whole=whole)
         if is_sent and self._unwritten:
             with contextlib.suppress(OSError):  # an empty file takes no block of a full disk
                 await asyncio.to_thread(self._behind_path.touch)
 
     async def save(self, order: Order) -> None:
-        """Save the order."""
         if self.is_saving:
             self._unwritten_order = order
             await self.flush()
 
     async def flush(self) -> None:
-        """Write what waits, the state first."""
+        """Write the pending data, the state first."""
         await asyncio.shield(self._flush())  # a write is never left half done
 
     async def _flush(self) -> None:
@@ -166,7 +165,7 @@ class SavedFlow:
             self.warn(self._refusal)
 
     async def remove(self) -> None:
-        """Take the flow off the disk."""
+        """Delete the flow's files."""
         self.is_saving = False
         async with self._lock:
             self._unwritten, self._unwritten_order, self._keys = {}, None, set()
@@ -189,7 +188,6 @@ class SavedFlow:
             logger.error("%s", self._refusal)
 
     def close(self) -> None:
-        """Close the file of the state."""
         if self._file is not None:
             self._file.close()
             self._file = None

@@ -20,7 +20,11 @@ _STDERR = 2
 
 
 async def exit_when_stuck(limit_s: Callable[[], float]) -> None:
-    """Exit the process when the loop has not run for some seconds more than a limit."""
+    """Exit the process if its event loop is blocked for a few seconds beyond a limit.
+
+    This works even if no server can reach the process. The timer is `faulthandler`'s, which needs
+    no GIL. It prints every thread's stack and exits with code 1, so that a supervisor restarts it.
+    """
     is_active = True
 
     def arm() -> None:

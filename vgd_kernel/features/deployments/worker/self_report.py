@@ -1,4 +1,4 @@
-"""What a worker writes about itself, so that `vgd worker status` needs no network and no server."""
+"""The worker's status file, which lets `vgd worker status` work without a network or server."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ REWRITE_S = 60.0
 """A report that has not changed is written this often: devices have SD cards, which wear out."""
 
 SPARE_BYTES = 8192
-"""Blanks at the end of the file: a full disk can still overwrite them, to say that it is full."""
+"""Padding at the end of the file, which can be overwritten on a full disk to report that."""
 
 Json = dict[str, Any]
 
 
 class SelfReport:
-    """The file in one home."""
+    """Writes the status file in one data directory."""
 
     def __init__(self, folder: Path) -> None:
         self._path = folder / FILE
@@ -41,7 +41,7 @@ class SelfReport:
         return facts == self._facts and time.monotonic() - self._written_s < REWRITE_S
 
     def write(self, facts: Mapping[str, Any], times: Mapping[str, Any]) -> None:
-        """Write when the facts have changed; times that move all the while go along. Blocks."""
+        """Write the file if ``facts`` changed; ``times`` alone triggers no write. Blocks."""
         if self.is_current(facts):
             return
         data = json.dumps({**self._process, **facts, **times, "written": time.time()}).encode()
@@ -69,7 +69,7 @@ def _read(path: Path) -> Json:
 
 
 def _birth(pid: int) -> int | None:
-    """Return what tells a process from a later one with its id, also when the clock was set."""
+    """Return a start time that detects PID reuse, even after the clock was set."""
     try:
         process = psutil.Process(pid)
         return round(start_time_s(process)) if runs(process) else None

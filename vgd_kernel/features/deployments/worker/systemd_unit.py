@@ -1,4 +1,4 @@
-"""A worker as a service of systemd: the text of its unit, and putting that in place."""
+"""Generates, installs and removes the systemd unit that runs a worker as a service."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _HEAD = "# Written by `vgd worker install`; `vgd worker uninstall` removes it."
 
 
 def unit_name(worker: str) -> str:
-    """Return the name of the unit of a worker that was given a name, or none."""
+    """Return the unit name for a worker, whose name may be empty."""
     return (
         "-".join(filter(None, ("vgd-worker", re.sub(r"[^A-Za-z0-9_.]", "-", worker)))) + ".service"
     )
@@ -32,21 +32,21 @@ def unit_text(
     is_system: bool,
     account: str = "",
 ) -> str:
-    """Return a unit (``man systemd.service``).
+    """Return the text of a unit (``man systemd.service``).
 
-    It does not wait for ``network-online.target``: that takes two minutes to fail on a device
-    without a network. It is started again however it ends, unless it refuses to start (exit code
-    2: a wrong setting, a revoked certificate).
+    It does not wait for ``network-online.target``, which takes two minutes to fail on a device
+    without a network. It restarts after any exit, except with code 2 (a wrong setting or a revoked
+    certificate).
 
     Args:
-        command: Starts the worker.
-        folder: Its working folder.
+        command: The command that starts the worker.
+        folder: Its working directory.
         variables: Its environment.
-        is_system: For the system's manager; else for the user's.
-        account: Who runs a system service; empty: root.
+        is_system: For the system's service manager; otherwise for the user's.
+        account: The user who runs a system service; empty for root.
 
     Raises:
-        PlatformError: A value cannot stand in a unit.
+        PlatformError: A value contains a control character.
     """
     for text in (*command, str(folder), *variables, *variables.values(), account):
         if re.search(r"[\x00-\x1f\x7f]", text):
@@ -78,17 +78,17 @@ def unit_text(
 
 
 def _word(text: str) -> str:
-    """Return a text as one word (``man systemd.syntax``, Quoting)."""
+    """Quote a string as one word (``man systemd.syntax``, Quoting)."""
     if re.fullmatch(r"[\w@+=:,./-]+", text):
         return text
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"').replace("%", "%%") + '"'
 
 
 def write_unit(path: Path, text: str) -> None:
-    """Write a unit, in place of one that was written so before.
+    """Write a unit, replacing one that this function wrote before.
 
     Raises:
-        PlatformError: It cannot be written, or somebody else's is there.
+        PlatformError: It cannot be written, or another program's unit is there.
     """
     try:
         _refuse_foreign(path)
@@ -99,11 +99,7 @@ def write_unit(path: Path, text: str) -> None:
 
 
 def check_unit(path: Path) -> None:
-    """Make sure that a unit is there and was written by `write_unit`.
-
-    Raises:
-        PlatformError: It is not.
-    """
+    """Raise `PlatformError` unless the unit exists and was written by `write_unit`."""
     if not path.exists():
         raise PlatformError(
             f"{path} was not found. Use the same --name and --user or --system as when you "
@@ -113,11 +109,7 @@ def check_unit(path: Path) -> None:
 
 
 def remove_unit(path: Path) -> None:
-    """Remove a unit.
-
-    Raises:
-        PlatformError: This user may not.
-    """
+    """Remove a unit; raise `PlatformError` if that fails."""
     try:
         path.unlink()
     except OSError as error:
@@ -139,11 +131,7 @@ def _unwritable(path: Path, error: OSError) -> PlatformError:
 
 
 def control(*command: str) -> None:
-    """Run systemctl or loginctl.
-
-    Raises:
-        PlatformError: It is not there, or fails.
-    """
+    """Run systemctl or loginctl; raise `PlatformError` if it is missing or fails."""
     try:
         done = run(command, stdin=None, text=True, timeout_s=COMMAND_LIMIT_S)  # polkit may prompt
     except (OSError, TimeoutExpired) as error:

@@ -1,6 +1,6 @@
 """The worker's end of the connection that it dials; `control.uplinks` describes the protocol.
 
-It has a thread of its own, so a worker whose event loop is blocked is busy rather than lost.
+It runs in a dedicated thread, so a worker whose event loop is blocked is busy rather than lost.
 """
 
 from __future__ import annotations
@@ -46,17 +46,17 @@ DECISION_LIMIT_S = 5.0
 SCHEDULER_LIMIT_S = 2.0
 
 SETTLED_S = 10.0
-"""A connection that lasted so long was no failed attempt. A directly linked worker waits as long
+"""A connection that lasted this long counts as a success. A directly linked worker waits this long
 for its server before it dials."""
 
 FLUSH_LIMIT_S = 2.0
-"""Time for the last records and state to leave when the worker ends."""
+"""Time to send the last records and state when the worker exits."""
 
 logger = logging.getLogger(__name__)
 
 
 class Uplink:
-    """Public methods are called on the worker's loop, private coroutines run in the thread.
+    """Dials the server. Public methods run on the worker's loop, private coroutines in a thread.
 
     Attributes:
         pace: The name of its pace while this worker is a device; empty while it is linked directly.
@@ -104,13 +104,13 @@ class Uplink:
             runner.run(live())
 
     async def close(self) -> None:
-        """Send what the closed endpoint has left, and hang up."""
+        """Flush the closed endpoint's remaining data, and disconnect."""
         if self._loop is not None:
             self._loop.call_soon_threadsafe(self._closing.set)
             await asyncio.to_thread(self._thread.join, 2 * FLUSH_LIMIT_S)
 
     async def run(self, while_direct: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Dial out when that is needed, and otherwise do some work, until canceled."""
+        """Dial out when that is needed, and otherwise run ``while_direct``, until canceled."""
         if not self._options.embedded:  # one that stays direct only announces itself
             self._submit(self._stay_connected())
         if self._options.dial_out != "off" and not self._options.embedded:
@@ -281,7 +281,7 @@ class Uplink:
         return self._multiplexer
 
     def detour(self, public_key: bytes) -> ServerDetour:
-        """Return a way through the server to the wires of the worker that has a key."""
+        """Return a path through the server to the wires of the worker with this key."""
 
         async def connect() -> Streams:
             return (await self._relay()).open(WIRES + id_of(public_key))
@@ -290,7 +290,7 @@ class Uplink:
 
 
 class ServerDetour:
-    """A port of this machine that leads to the wires of a worker; see `wires.link.Detour`."""
+    """A local port that relays to another worker's wires; see `wires.link.Detour`."""
 
     needs_heartbeats = False
 
@@ -333,5 +333,5 @@ class ServerDetour:
         self._due_s = time.monotonic() + backoff_s(self._failures, 0.05, longest_s)
 
     def close(self) -> None:
-        """Close the port and what leads through it."""
+        """Close the port and its connections."""
         self._submit(self._stop())

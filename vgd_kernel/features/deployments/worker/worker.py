@@ -1,8 +1,8 @@
 """The worker process: a flow host and a Dask worker side by side in one event loop.
 
-The flow host has its own listener and its own life: when the Dask scheduler dies, the Dask
-worker closes and joins again later, while the flows go on. A worker with a home
-(`vgd_kernel.features.deployments.worker.home`) starts them again by itself after a reboot.
+The flow host has a separate listener and lifecycle: when the Dask scheduler dies, the Dask worker
+closes and rejoins later, while the flows keep running. A worker with a data directory
+(`vgd_kernel.features.deployments.worker.home`) restarts them by itself after a reboot.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ if TYPE_CHECKING:
     pass
 
 ADDRESS_CHECK_S = 1.0
-"""How often a worker that is alone looks whether its address has changed."""
+"""How often an offline worker checks whether its address has changed."""
 
 logger = logging.getLogger(__name__)
 
@@ -79,21 +79,21 @@ async def serve(
     on_ready: Callable[[WorkerCard], None] | None = None,
     busy_limit_s: float | None = None,
 ) -> None:
-    """Be a worker until a signal, a server's word, ``stop``, or being orphaned ends it.
+    """Run a worker until a signal, a server's request, ``stop``, or the orphan timeout.
 
     Args:
         options: See `WorkerOptions`.
-        registry: Node types.
-        services: What runs may ask for; protocol to implementation.
-        environment: Environment variables that flows see.
-        stop: Ends the worker when set; its own event, set by SIGTERM and SIGINT, when None.
+        registry: The node types.
+        services: The services for runs, by protocol.
+        environment: The environment variables that flows see.
+        stop: Stops the worker when set; if None, SIGTERM and SIGINT do.
         on_ready: Called with the worker's card when it listens.
-        busy_limit_s: If given, the process exits when its loop is blocked for so long, or for the
+        busy_limit_s: If given, the process exits when its loop is blocked for this long, or for the
             time that its server has set.
 
     Raises:
-        PlatformError: An identity is needed and there is none, or its certificate is not valid or
-            was revoked while the worker ran.
+        PlatformError: A required identity is missing or invalid, or was revoked while the worker
+            ran.
     """
     has_own_signals, stop = stop is None, stop or asyncio.Event()
     end = partial(_end, stop, options.restart)
@@ -191,7 +191,7 @@ def _note_address(card: WorkerCard, home: Home | None) -> None:
 
 
 async def _next_address(reach: Reach, present: str, member: Membership, autonomy: Autonomy) -> str:
-    """Return when the worker is alone and has another address than it listens on."""
+    """Wait until the worker is offline and its address has changed; return the new one."""
     while True:
         await asyncio.sleep(ADDRESS_CHECK_S)
         address = await reach.address(member.scheduler) if autonomy.is_alone else ""
@@ -200,7 +200,7 @@ async def _next_address(reach: Reach, present: str, member: Membership, autonomy
 
 
 async def _until(stop: asyncio.Event, moved: Awaitable[str] | None) -> str:
-    """Return the next address; an empty text when the worker is to end."""
+    """Return the next address, or an empty string if the worker should stop."""
     stopping = asyncio.ensure_future(stop.wait())
     moving = asyncio.ensure_future(moved or asyncio.Future[str]())
     try:
@@ -221,14 +221,14 @@ async def host_flows(
     on_shutdown: Callable[[], None],
     on_scheduler: Callable[[str], None],
 ) -> AsyncIterator[Endpoint]:
-    """Host flows for servers while the block runs; its value has the worker's card.
+    """Host flows for the duration of the block; yield the endpoint, which has the card.
 
     Args:
-        options: What `settled` returned.
-        registry: Node types.
-        services: What runs may ask for; protocol to implementation.
-        environment: Environment variables that flows see.
-        on_shutdown: Called when a server asks the worker to end.
+        options: The result of `settled`.
+        registry: The node types.
+        services: The services for runs, by protocol.
+        environment: The environment variables that flows see.
+        on_shutdown: Called when a server asks the worker to exit.
         on_scheduler: Called with an address when the Dask scheduler has moved.
     """
     host = _make_host(options, registry, services, environment)
@@ -237,7 +237,7 @@ async def host_flows(
             try:
                 yield endpoint
             finally:
-                await host.stop_all()  # while servers still hear the last records and state
+                await host.stop_all()  # while servers still receive the last records and state
     finally:
         await host.close()
 
@@ -258,7 +258,7 @@ async def _listening(
     on_shutdown: Callable[[], None],
     on_scheduler: Callable[[str], None],
 ) -> AsyncIterator[Endpoint]:
-    """Let servers use a flow host at the address of the options while the block runs."""
+    """Run the endpoint, the heartbeat and the metrics port for the duration of the block."""
     identity, address, home = options.identity, options.host, options.home
     assert host.exchange is not None
     context = None if identity is None else identity.server_context("server")
@@ -320,7 +320,7 @@ async def _listening(
 
 
 def _open_exchange(options: WorkerOptions, authorize: Authorize) -> Exchange:
-    """Open what takes and sends messages of other workers; with a home, as before a reboot."""
+    """Open the exchange; with a data directory, its keys and port survive a reboot."""
     import zmq
 
     home = options.home

@@ -1,4 +1,4 @@
-"""How a worker is started, and who and where it is then."""
+"""A worker's startup options, and the name, address and identity that follow from them."""
 
 from __future__ import annotations
 
@@ -28,31 +28,31 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class WorkerOptions:
-    """How a worker is started.
+    """A worker's startup options.
 
     Attributes:
-        scheduler: Address of the Dask scheduler, ``tcp://host:port`` or ``tls://host:port``;
-            empty: the one that the mesh finds.
-        name: Name of the worker; that of its identity, or host name and process id, when empty.
-        labels: What deployments can ask for.
-        reserved: Whether it runs only what asks for one of its labels.
+        scheduler: The Dask scheduler's address, ``tcp://host:port`` or ``tls://host:port``; empty
+            to discover it through the mesh.
+        name: The worker's name; if empty, its identity's name, or else host name and process ID.
+        labels: The labels that deployments can require.
+        reserved: Whether it runs only flows that require one of its labels.
         resources: Dask resources, amount by name.
-        host: Address to listen on; the one that reaches the scheduler when empty.
-        orphan_timeout_s: End after this long without a server; None: never.
-        scratch: Folder for Dask's files; its default when None.
+        host: The listen address; if empty, the one that reaches the scheduler.
+        orphan_timeout_s: Exit after this long without a server; None for never.
+        scratch: The folder for Dask's files; Dask's default if None.
         embedded: Whether a server started it for itself.
-        identity: Who it is; needed for every scheduler and address that is not on this machine.
-        telemetry: Where it answers ``/metrics``; nowhere when absent.
-        home: Where it keeps its flows for a reboot; None: nowhere.
-        wire_logs: Folder for the logs of wires; None: a temporary one, for this process alone.
-        mesh: Whether and how it joins the mesh; it does not when None.
-        tables: Those of table nodes, which it keeps equal with other workers' over the mesh.
+        identity: Its certificate; required unless the scheduler and the address are local.
+        telemetry: The settings for its ``/metrics`` port; None for no port.
+        home: The data directory that saves its flows for a reboot; None for none.
+        wire_logs: The folder for wire logs; None for a temporary one, private to this process.
+        mesh: The mesh settings; None to stay out of the mesh.
+        tables: The data of table nodes, which it syncs with other workers over the mesh.
         dial_out: Whether it uses only the connection that it dials; ``auto``: if it has to.
         metered: Whether it dials out, and minimizes its traffic.
-        proxy: An HTTP proxy on the way to the server.
-        port: The first of its consecutive ports; 0: any.
+        proxy: The HTTP proxy for connections to the server.
+        port: The first of its consecutive ports; 0 for any.
         has_task_cluster: Whether its nodes send Dask tasks to a cluster other than the server's.
-        restart: How it restarts; None if it has no process of its own, or is its server's.
+        restart: Restarts its process; None if it shares a process or is embedded.
     """
 
     scheduler: str
@@ -98,11 +98,7 @@ def settled(options: WorkerOptions) -> WorkerOptions:
 
 
 def check_ports(options: WorkerOptions) -> None:
-    """Check that the fixed ports of a worker are free.
-
-    Raises:
-        PlatformError: One is not.
-    """
+    """Raise `PlatformError` if one of a worker's fixed ports is in use."""
     family = socket.AF_INET6 if ":" in options.host else socket.AF_INET
     ports = range(options.port, options.port + PORTS_PER_WORKER)
     for port in ports if options.port else ():
@@ -116,7 +112,6 @@ def check_ports(options: WorkerOptions) -> None:
 
 
 def name_of(options: WorkerOptions) -> str:
-    """Return the name of a worker."""
     own = options.identity.name if options.identity else f"{socket.gethostname()}-{os.getpid()}"
     return options.name or own
 
