@@ -1,19 +1,19 @@
-"""Trained models: a registry of versions, and what runs them for flows and over HTTP.
+"""Model serving: a registry of trained model versions, and inference for flows and over HTTP.
 
-A *row* is one case to predict: a list of numbers, an object of features, a text. Every kind of
-model is a function from a list of rows to named outputs with one value for each row, all plain
-data. So the rows of many requests form one batch, and a batch can go to a thread, a sandbox or a
-Dask worker alike.
+A *row* is one input to predict: a list of numbers, an object of features or a string. Every kind of
+model is a function from a list of rows to named outputs with one value per row, all plain data. The
+rows of many requests can therefore form one batch, which runs in a thread, a sandbox or a Dask
+worker alike.
 
-- `registry` and `versions`: files by content hash, and their versions. `adding`, `mlflow_exchange`
-  and `mlflow_files` import and export them.
-- `loading`: a file as a function, by `onnx_model`, `sklearn_model`, `function_model` or
-  `hub_model`. `rows` and `tensors` convert the data.
-- `predictor`: the versions in use. `batching`: one queue for each version. `scaling`: how many
-  replicas it needs. `replicas` and `dask_replicas`: where they run.
-- `http_server`, `api`, `open_inference`, `gate`, `jobs` and `exporter`: the HTTP service.
+- `registry`, `versions`: files by content hash, and their versions. `registration` adds them;
+  `mlflow_exchange` and `mlflow_files` import and export them.
+- `loading`: loads a file with `onnx_model`, `sklearn_model`, `function_model` or `hub_model`.
+  `rows` converts the data.
+- `predictor`: the active versions. `batching`: one queue per version. `scaling`: its replica count.
+  `replicas`, `dask_replicas`: where the replicas run.
+- `launcher`, `http_server`, `api`, `bodies`, `open_inference`, `jobs`: the HTTP service.
 - `shipping`: the server sends model files to a worker, by hash, before a flow starts there.
-- `nodes`: *predict*, which asks `service`, or a service elsewhere through `remote`.
+- `nodes`: *predict*, which calls `service`, or a remote service through `remote`.
 """
 
 from vgd_kernel.feature import Feature

@@ -1,4 +1,4 @@
-"""Files and names as people have them, checked and added to the registry."""
+"""Validates a model file or Hugging Face name, and adds it to the registry."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from vgd_kernel.features.serving.versions import Kind, Recipe, Signature, Versio
 from vgd_kernel.model.errors import FlowError
 
 MOST_FILE_BYTES = 2 * 2**30
-"""A model is read into memory whole; one ONNX file cannot be larger either."""
+"""A model is read into memory entirely; this is also ONNX's file size limit."""
 
 PICKLE_ADVICE = (
     "Loading a pickle can run arbitrary code. If you trust the file, load it and save it again "
@@ -27,10 +27,10 @@ _EXPECTED = "a .onnx, .skops or .py file, or a Hugging Face name such as Xenova/
 
 
 def read_source(source: str) -> tuple[bytes, Kind]:
-    """Return the content and kind of a file, a folder, or a name on Hugging Face.
+    """Return the content and kind of a file, a folder, or a Hugging Face model.
 
     Raises:
-        VgdError: It is none of them, or a pickle.
+        VgdError: The source is unsupported, or a pickle.
     """
     path = Path(source).expanduser()
     suffix = path.suffix.lower()
@@ -53,7 +53,7 @@ def read_source(source: str) -> tuple[bytes, Kind]:
 
 
 def read_file(path: Path) -> bytes:
-    """Return the file of a model.
+    """Read a model file.
 
     Raises:
         FlowError: It cannot be read, or is too large.
@@ -76,10 +76,10 @@ def add_content(
     metrics: Mapping[str, float] | None = None,
     features: Sequence[str] = (),
 ) -> Version:
-    """Add a model that has been seen to load; a function is read, not run.
+    """Check that a model loads, then add it. A Python file is parsed but not run.
 
     Raises:
-        VgdError: It does not load, or the features are not as many as it takes.
+        VgdError: It does not load, or the features do not match its inputs.
     """
     check_name(name)
     if recipe.kind == "python":
@@ -109,10 +109,10 @@ def add_source(
     batched: bool = False,
     trust: Sequence[str] = (),
 ) -> Version:
-    """Add a file, a folder, or a name on Hugging Face; see `Recipe` for the last arguments.
+    """Add a file, a folder, or a Hugging Face model; see `Recipe` for the last arguments.
 
     Raises:
-        VgdError: It is refused.
+        VgdError: The model is invalid.
     """
     check_name(name)
     content, kind = read_source(source)

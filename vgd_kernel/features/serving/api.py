@@ -1,4 +1,4 @@
-"""The HTTP interface of served models, a FastAPI application."""
+"""The model service's FastAPI application: routes, authentication and Prometheus metrics."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ _STATUSES = (
 
 
 class _Routes:
-    """The operations; their docstrings are what OpenAPI shows."""
+    """The route handlers; their docstrings appear in the OpenAPI document."""
 
     def __init__(self, predictors: Mapping[str, Predictor], registry: Registry, jobs: Jobs) -> None:
         self._predictors = predictors
@@ -97,16 +97,16 @@ class _Routes:
         return answer({"id": id, "state": (await self._jobs.remove(id)).state})
 
     async def health(self) -> Response:
-        """Tell whether the versions that should be in use are: `ok`, else `degraded`."""
+        """Return `ok` if all selected versions are active, and otherwise `degraded`."""
         is_degraded = any(each.problem for each in self._predictors.values())
         return answer({"status": "degraded" if is_degraded else "ok"})
 
     async def models(self) -> Response:
-        """Tell for each model the versions' shares of the traffic, their replicas, any problem."""
+        """List each model's versions with their traffic shares, replicas and any problem."""
         return answer([_status(each) for each in self._predictors.values()])
 
     async def metrics(self) -> Response:
-        """Give the metrics in the format of Prometheus."""
+        """Return the metrics in Prometheus format."""
         return Response(self._metrics.text(), media_type=CONTENT_TYPE_LATEST)
 
     async def server_metadata(self) -> Response:
@@ -114,7 +114,7 @@ class _Routes:
         return answer({"name": "visualgriddev", "version": _VERSION, "extensions": []})
 
     async def server_ready(self) -> Response:
-        """Tell that it answers; it listens only once its models are loaded."""
+        """Report that the server is ready; it listens only after its models are loaded."""
         return answer({"live": True, "ready": True})
 
     async def model_metadata(self, name: str, request: Request) -> Response:
@@ -125,7 +125,7 @@ class _Routes:
         return answer(open_inference.metadata(version, versions))
 
     async def model_ready(self, name: str, request: Request) -> Response:
-        """Tell whether a model answers; a version that is not in use is loaded for that."""
+        """Report whether a model is ready, loading an inactive version if necessary."""
         predictor = self._predictor(name)
         try:
             if number := _number(request):
@@ -144,7 +144,7 @@ class _Routes:
         return answer(open_inference.response(body, batcher.version, outputs))
 
     async def refuse(self, request: Request, error: Exception) -> Response:
-        """Answer every failure as the Open Inference Protocol does."""
+        """Convert any failure to an Open Inference Protocol error response."""
         status = next((code for kind, code in _STATUSES if isinstance(error, kind)), 500)
         text, headers = str(error), {"Retry-After": "1"} if status == 503 else {}
         if isinstance(error, HTTPException):
@@ -228,7 +228,7 @@ def make_app(
 
 
 def _complete(app: FastAPI, *, has_token: bool) -> None:
-    """Add to the OpenAPI document what FastAPI does not see; it is made when first asked for."""
+    """Add the schemas that FastAPI cannot infer to its lazily generated OpenAPI document."""
     generate = app.openapi
 
     def openapi() -> dict[str, Any]:

@@ -1,7 +1,7 @@
-"""The queue of one version, and the replicas that take batches from it.
+"""Dynamic batching: the request queue of one model version, and the replicas that drain it.
 
-Nothing waits for a batch to fill. A free replica takes what is there, and what arrives while it
-works is the next batch: a lone request has no delay, and batches grow with the load.
+A batch never waits to fill. An idle replica takes whatever is queued, and requests that arrive
+meanwhile form the next batch. A lone request has no delay, and batches grow with the load.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from vgd_kernel.model.errors import FlowError, PeerError, VgdError
 from vgd_kernel.system.tasks import cancel_and_wait
 
 BATCH_ROWS = 64
-"""Requests are joined up to so many rows; a larger request is a batch by itself."""
+"""Requests are combined up to this many rows; a larger request is its own batch."""
 
 MOST_WAITING_ROWS = 50_000
-"""Beyond this a request is refused at once, rather than answered when nobody waits any more."""
+"""Beyond this, a request is rejected immediately rather than answered too late."""
 
 LOOK_EVERY_S = 0.1
 RETRY_AFTER_S = 5.0
-"""Pause after a further replica could not be started."""
+"""Delay after an additional replica failed to start."""
 
 logger = logging.getLogger(__name__)
 
@@ -40,14 +40,13 @@ _Request = tuple[Rows, "asyncio.Future[Outputs]"]
 
 @dataclass(frozen=True, slots=True)
 class Capacity:
-    """How a version is run: least and most replicas, and most rows in a batch."""
+    """A version's minimum and maximum replicas, and maximum rows per batch."""
 
     least: int = 1
     most: int = 1
     batch_rows: int = BATCH_ROWS
 
     def __post_init__(self) -> None:
-        """Refuse what cannot be."""
         if not (1 <= self.least <= self.most <= 256 and 1 <= self.batch_rows <= 10_000):
             raise FlowError(
                 f"Got {self.least} to {self.most} replicas and batches of {self.batch_rows} rows; "
@@ -56,21 +55,21 @@ class Capacity:
 
 
 class Batcher:
-    """Answers requests for one version.
+    """Queues and batches the requests for one model version.
 
     Attributes:
-        version: Which.
-        waiting_rows: Rows that no replica has taken yet.
-        batches: How many have been run.
-        rows: How many rows they had.
-        users: Requests and jobs that rely on it; it is not unloaded before they end.
-        used_s: When it was last asked, by the monotonic clock.
+        version: The model version.
+        waiting_rows: The number of queued rows.
+        batches: The number of batches run so far.
+        rows: The number of rows in them.
+        users: Requests and jobs in progress; the version is not unloaded until they finish.
+        used_s: The monotonic time of the last request.
     """
 
     def __init__(
         self, version: Version, first: Replica, start: StartReplica, capacity: Capacity
     ) -> None:
-        """Begin to work with one replica; ``start`` gives further ones."""
+        """Start with one replica; ``start`` creates additional ones."""
         self.version = version
         self.waiting_rows = self.batches = self.rows = self.users = 0
         self.used_s = time.monotonic()
@@ -84,7 +83,7 @@ class Batcher:
 
     @property
     def replicas(self) -> int:
-        """How many are loaded."""
+        """The number of loaded replicas."""
         return len(self._working)
 
     async def run(self, rows: Rows) -> Outputs:
@@ -139,7 +138,7 @@ class Batcher:
                 self._busy.discard(replica)
 
     def _take(self) -> list[_Request]:
-        """Return the next batch; of several replicas each takes its part of the queue."""
+        """Return the next batch, dividing the queue evenly among the replicas."""
         part = math.ceil(self.waiting_rows / len(self._working))
         room, batch = min(self._capacity.batch_rows, part), list[_Request]()
         while self._queue and (not batch or len(self._queue[0][0]) <= room):
@@ -158,7 +157,7 @@ class Batcher:
             outputs = check_outputs(await replica.run(rows), rows)
         except Exception as error:  # noqa: BLE001 - the boundary of a model; its callers get it
             if len(batch) > 1 and not isinstance(error, PeerError):
-                # Halves find the request at fault, and the others get their answers.
+                # Bisect to find the bad request, so that the others succeed.
                 await self._answer(replica, batch[: len(batch) // 2])
                 await self._answer(replica, batch[len(batch) // 2 :])
             elif isinstance(error, VgdError):

@@ -1,4 +1,4 @@
-"""The JSON of requests and answers, within limits; by msgspec, which is several times faster."""
+"""Size-limited JSON request and response bodies, using msgspec, which is several times faster."""
 
 from __future__ import annotations
 
@@ -49,10 +49,10 @@ class PredictResponse(msgspec.Struct):
 
 
 async def read(request: Request, kind: type[BodyT]) -> BodyT:
-    """Return the body of a request, whatever content type it claims.
+    """Parse a request's body as JSON, regardless of its content type.
 
     Raises:
-        DataError: It is too large, too slow, or not of this kind.
+        DataError: It is too large, too slow, or does not match ``kind``.
     """
     length = request.headers.get("content-length")
     try:
@@ -76,10 +76,10 @@ async def read(request: Request, kind: type[BodyT]) -> BodyT:
 
 
 def answer(content: Any, status: int = 200, headers: dict[str, str] | None = None) -> Response:
-    """Return a JSON response; what is not a number becomes null.
+    """Return a JSON response; NaN becomes null.
 
     Raises:
-        FlowError: A model gave something that JSON cannot hold.
+        FlowError: A model's output is not JSON serializable.
     """
     try:
         return Response(msgspec.json.encode(content), status, headers, "application/json")
@@ -88,7 +88,7 @@ def answer(content: Any, status: int = 200, headers: dict[str, str] | None = Non
 
 
 def documented(request: type, response: type | None = None) -> dict[str, Any]:
-    """Return what OpenAPI says of an operation's bodies; the schemas are in `components`."""
+    """Return the OpenAPI description of an operation's bodies; see `components` for schemas."""
 
     def content(kind: type) -> dict[str, Any]:
         return {"application/json": {"schema": {"$ref": f"#/components/schemas/{kind.__name__}"}}}

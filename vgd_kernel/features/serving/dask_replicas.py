@@ -1,8 +1,8 @@
-"""Replicas on the workers of a Dask cluster, one for each version and worker.
+"""Runs model replicas on Dask workers, at most one per version and worker.
 
-A batch is a task that prefers the worker of its replica. When that worker is lost, Dask gives the
-task to another one, which says that it lacks the model and is sent the file: the replica has moved,
-and no request has failed.
+A batch is a task that prefers its replica's worker. If that worker is lost, Dask gives the task to
+another one, which reports that it lacks the model and is sent the file. The replica thus moves
+without a failed request.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from vgd_kernel.services.cluster.directory import unreserved
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 
 _ADDRESS = "vgd_kernel.services.serving.dask_replicas"
-"""Where this module was; Dask workers of earlier releases import the tasks from there."""
+"""This module's former path, from which Dask workers of earlier releases import the tasks."""
 
 WORKER_WAIT_S = 60.0
 """How long the first replica waits for a cluster to have a worker."""
@@ -42,7 +42,7 @@ class DaskReplicas:
     """Starts replicas on the workers that have the fewest."""
 
     def __init__(self, tasks: ClusterTasks, registry: Registry) -> None:
-        """Take the way to the cluster, which is open for as long as replicas are."""
+        """``tasks`` must stay open for as long as any replica runs."""
         self.tasks = tasks
         self.registry = registry
         self.running: set[DaskReplica] = set()
@@ -99,10 +99,10 @@ class DaskReplicas:
 
 
 class DaskReplica:
-    """A version on one worker."""
+    """A model version loaded on one Dask worker."""
 
     def __init__(self, cluster: DaskReplicas, version: Version, worker: str) -> None:
-        """Load nothing yet; the first batch does, also an empty one."""
+        """The first batch, even an empty one, loads the model."""
         self.version = version
         self.worker = worker
         self._cluster = cluster

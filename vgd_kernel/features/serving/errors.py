@@ -1,4 +1,4 @@
-"""Why a prediction failed; the service makes an HTTP status of each."""
+"""Prediction errors; the model service maps each to an HTTP status."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import FlowError, QueueFullError
 
 _ADDRESS = "vgd_kernel.services.serving.errors"
-"""Where this module was; Dask workers pickle these errors, also to clients of earlier releases."""
+"""This module's former path; workers also pickle these errors to clients of earlier releases."""
 
 
 @pickled_as(_ADDRESS)
 class UnknownModelError(FlowError):
-    """A model, version or job that is not there."""
+    """A model, version or job does not exist."""
 
 
 @pickled_as(_ADDRESS)
@@ -26,7 +26,7 @@ class TooLargeError(DataError):
 
 @pickled_as(_ADDRESS)
 class BusyError(QueueFullError):
-    """More work waits than there may be; the same request may succeed later."""
+    """The queue is full; the same request may succeed later."""
 
 
 def brief(error: BaseException) -> str:

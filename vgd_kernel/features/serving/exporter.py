@@ -17,10 +17,9 @@ _BUCKETS_S = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 2.5, 10, 60
 
 
 class Metrics(Collector):
-    """Counts requests, and reads the rest from the models when it is asked."""
+    """Prometheus collector: counts requests, and reads the batchers' gauges on each scrape."""
 
     def __init__(self, predictors: Iterable[Predictor], jobs: Jobs) -> None:
-        """Begin at zero."""
         self._predictors = tuple(predictors)
         self._jobs = jobs
         self._registry = CollectorRegistry()
@@ -32,19 +31,19 @@ class Metrics(Collector):
         self._errors = Counter(ERRORS.name, ERRORS.sentence, ERRORS.labels, registry=self._registry)
 
     def answered(self, version: Version, duration_s: float) -> None:
-        """Count a request that was answered."""
+        """Record a successful request."""
         self._durations.labels(version.name, version.version).observe(duration_s)
 
     def failed(self, status: int) -> None:
-        """Count one that was not."""
+        """Record a failed request."""
         self._errors.labels(status).inc()
 
     def text(self) -> bytes:
-        """Return the text format."""
+        """Return the metrics in Prometheus text format."""
         return generate_latest(self._registry)
 
     def collect(self) -> Iterator[Metric]:
-        """Return what the models and jobs know of themselves."""
+        """Yield the current metrics of the batchers and jobs."""
         for row in OF_BATCHERS:
             name = row.name.removeprefix("vgd_model_").removesuffix("_total")
             family = CounterMetricFamily if row.kind == "counter" else GaugeMetricFamily

@@ -1,4 +1,4 @@
-"""A Python function as a model."""
+"""Serves a Python function as a model."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ _FILE = "<model>"
 
 
 class FunctionModel:
-    """The function of a file, which runs once, when it is loaded."""
+    """A function from a Python file, which is executed once on load."""
 
     signature = Signature()
 
     def __init__(self, content: bytes, recipe: Recipe) -> None:
-        """Run the file.
+        """Execute the file.
 
         Raises:
-            FlowError: It raised.
+            FlowError: The file raised an exception.
         """
         module = types.ModuleType(f"vgd_model_{id(self):x}")
         sys.modules[module.__name__] = module  # where dataclasses look for their annotations
@@ -48,10 +48,10 @@ class FunctionModel:
 
 
 def check_function(content: bytes, function: str) -> None:
-    """Look for a function in a file, without running it.
+    """Check that a file defines a function, without running it.
 
     Raises:
-        FlowError: It is no Python, or lacks the function.
+        FlowError: It is not valid Python, or lacks the function.
     """
     try:
         statements = parse_python(content).body

@@ -14,19 +14,21 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from vgd_kernel.system.http import is_local_host, is_own_origin
 
 OPEN_PATHS = frozenset({"/health", "/v2/health/live", "/v2/health/ready", "/docs", "/openapi.json"})
-"""Probes carry no token, and the documentation is where people enter theirs."""
+"""Health probes send no token, and the docs page is where users enter theirs."""
 
 
 class Gate:
-    """ASGI middleware."""
+    """ASGI middleware that authenticates requests.
+
+    With a token, requests must present it. Without one, the service listens on the loopback
+    interface, and rejects cross-origin requests from web pages.
+    """
 
     def __init__(self, app: ASGIApp, token: str) -> None:
-        """Guard an application; the token may be empty."""
         self._app = app
         self._token = token.encode()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Hand a request on, or refuse it."""
         refusal = None if scope["path"] in OPEN_PATHS else self._refusal(dict(scope["headers"]))
         await (refusal or self._app)(scope, receive, send)
 

@@ -1,4 +1,4 @@
-"""A service of models on a port, with a thread and a loop of its own."""
+"""`ModelService`: the HTTP server for models, with its own thread and event loop."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 
 DRAIN_LIMIT_S = 10
-"""How long requests under way may take when the service ends."""
+"""Grace period for requests in progress when the service stops."""
 
 MOST_CONNECTIONS = 2048
 
@@ -36,7 +36,7 @@ class ModelService:
 
     Attributes:
         url: Its address.
-        token: What callers show as ``Authorization: Bearer``; empty when none is needed.
+        token: The token that callers send as ``Authorization: Bearer``; empty if none is needed.
     """
 
     def __init__(
@@ -50,19 +50,19 @@ class ModelService:
         capacity: Capacity | None = None,
         cluster: ClusterTasks | None = None,
     ) -> None:
-        """Load the versions in use and listen; returns when it answers.
+        """Load the active versions, and return once the service is listening.
 
         Args:
-            registry: Where the models are.
-            names: Which to serve.
-            host: Where to listen; beyond the loopback interface a token is made if none is given.
-            port: 0 takes a free one.
-            token: See the class.
-            capacity: Replicas and batches.
-            cluster: Where replicas run; None: in this process.
+            registry: The model registry.
+            names: The models to serve.
+            host: The address to listen on. A non-loopback one gets a generated token by default.
+            port: 0 picks a free port.
+            token: The bearer token.
+            capacity: Replica and batch limits.
+            cluster: The cluster for the replicas; None runs them in this process.
 
         Raises:
-            VgdError: A model does not load, or the port cannot be had.
+            VgdError: A model fails to load, or the port is unavailable.
         """
         self.token = token or ("" if is_loopback(host) else secrets.token_urlsafe(32))
         self._registry = registry
@@ -83,33 +83,30 @@ class ModelService:
             raise
 
     def refresh(self) -> None:
-        """Switch to the versions in use now, not within a second; returns when that is done.
+        """Switch to the selected versions now, instead of within a second, and wait for it.
 
         Raises:
-            VgdError: One does not load; the versions of before go on.
+            VgdError: A version fails to load; the previous ones stay active.
         """
         for predictor in self._predictors.values() if self._thread.is_alive() else ():
             asyncio.run_coroutine_threadsafe(predictor.refresh(), self._loop).result()
 
     def wait(self) -> None:
-        """Return when the service has ended."""
+        """Block until the service has stopped."""
         self._thread.join()
 
     def stop(self) -> None:
-        """Answer the requests under way, and end."""
+        """Finish the requests in progress, and stop."""
         self._stopping.set()
         self.wait()
 
     def __enter__(self) -> Self:
-        """Return the service."""
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Stop it."""
         self.stop()
 
     def __repr__(self) -> str:
-        """Return what it serves, and where."""
         state = f"at {self.url}" if self._thread.is_alive() else "stopped"
         return f"<ModelService {', '.join(self._names)} {state}>"
 
@@ -141,12 +138,12 @@ class ModelService:
                 lifespan="off", ws="none", log_config=None, access_log=False, proxy_headers=False,
                 limit_concurrency=MOST_CONNECTIONS, timeout_graceful_shutdown=DRAIN_LIMIT_S,
             )  # fmt: skip
-            self._started.set_result(None)  # the socket listens: who connects now is answered
+            self._started.set_result(None)  # the socket already accepts connections
             await _Server(config, self._stopping).serve([self._socket])
 
 
 class _Server(uvicorn.Server):
-    """Ends by an event of another thread."""
+    """A uvicorn server that another thread stops by setting an event."""
 
     def __init__(self, config: uvicorn.Config, stopping: threading.Event) -> None:
         super().__init__(config)

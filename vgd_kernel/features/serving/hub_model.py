@@ -1,7 +1,7 @@
-"""Text models from Hugging Face: embeddings and classifiers, by the encoders of `vectors`.
+"""Serves Hugging Face text embedding and classification models, with the `vectors` encoders.
 
-A version holds the files themselves, as one archive, so that it stays what it was when the hub's
-copy changes, and a worker needs no network for it.
+A version stores the files themselves as one archive, so that it is unaffected by changes on the
+hub, and a worker needs no network access for it.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ _MEMBERS = ("config.json", "tokenizer.json", "model.onnx", "model.safetensors")
 
 
 def archive_of(model: str) -> bytes:
-    """Return the files of a model, by its name or folder; the same files give the same bytes.
+    """Return a reproducible archive of a model's files, given its name or folder.
 
     Raises:
-        FlowError: It cannot be had.
+        FlowError: The files are unavailable.
     """
     folder, weights = model_files(model)
     files = {name: folder / name for name in _MEMBERS[:2]} | {f"model{weights.suffix}": weights}
@@ -43,10 +43,10 @@ def archive_of(model: str) -> bytes:
 
 
 class HubModel:
-    """A row is a text, or for a pair an object with ``text`` and ``text_pair``."""
+    """A text model. A row is a string, or an object with ``text`` and ``text_pair``."""
 
     def __init__(self, content: bytes) -> None:
-        """Load it.
+        """Load the archive.
 
         Raises:
             FlowError: It is damaged, or made for another task.

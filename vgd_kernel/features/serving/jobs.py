@@ -1,7 +1,7 @@
-"""Predictions in the background, whose results are fetched later; they live in memory.
+"""Background prediction jobs, whose results stay in memory until they are fetched.
 
-A job sends one batch at a time, so that requests get their turns in between, and keeps the version
-that it began with.
+A job sends one batch at a time, so that other requests run in between, and uses the same version
+throughout.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from vgd_kernel.system.tasks import cancel_and_wait
 
 MOST_RUNNING = 8
 MOST_JOBS = 64
-"""With their results; the oldest one that has ended makes room for a new one."""
+"""Most retained jobs; the oldest finished one is evicted for a new one."""
 
 KEEP_S = 3600.0
 STEP_ROWS = 256
@@ -50,20 +50,19 @@ class Jobs:
     """The jobs of a service."""
 
     def __init__(self) -> None:
-        """Have none."""
         self._jobs: dict[str, Job] = {}
         self._running: dict[str, asyncio.Task[None]] = {}
 
     @property
     def running(self) -> int:
-        """How many have not ended."""
+        """The number of unfinished jobs."""
         return len(self._running)
 
     def start(self, batcher: Batcher, rows: Rows, *, node_id: str, is_single: bool) -> Job:
-        """Begin a job.
+        """Start a job.
 
         Raises:
-            BusyError: Too many run.
+            BusyError: Too many jobs are running.
         """
         if self.running >= MOST_RUNNING:
             raise BusyError(
@@ -90,7 +89,7 @@ class Jobs:
         """Return a job.
 
         Raises:
-            UnknownModelError: It is not there, or no longer.
+            UnknownModelError: It does not exist or has expired.
         """
         self._forget(room=0)
         if id not in self._jobs:
@@ -110,7 +109,7 @@ class Jobs:
         return job
 
     async def close(self) -> None:
-        """Cancel all."""
+        """Cancel all running jobs."""
         await cancel_and_wait(*self._running.values(), ignore_errors=True)
 
     def _forget(self, *, room: int) -> None:

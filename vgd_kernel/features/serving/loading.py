@@ -1,4 +1,4 @@
-"""The file of a version as a function of rows; each kind's library is imported when it is met."""
+"""Loads a model file as a function of rows, importing its library on first use."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ class Loaded(Protocol):
 
 @contextlib.contextmanager
 def needing(extra: str) -> Iterator[None]:
-    """Say what to install when an import fails.
+    """Turn a failed import into advice on which extra to install.
 
     Raises:
-        PlatformError: One did.
+        PlatformError: A module is missing.
     """
     try:
         yield
@@ -37,7 +37,7 @@ def needing(extra: str) -> Iterator[None]:
 
 
 def load(content: bytes, recipe: Recipe, features: tuple[str, ...] = ()) -> Loaded:
-    """Return a model; the file of a function is run for that.
+    """Load a model; a Python file is executed.
 
     Raises:
         VgdError: It cannot be loaded, or its library is missing.
@@ -63,10 +63,10 @@ def load(content: bytes, recipe: Recipe, features: tuple[str, ...] = ()) -> Load
 
 
 def check_outputs(outputs: Outputs, rows: Rows) -> Outputs:
-    """Return outputs that have a value for each row; else one request would get another's.
+    """Check for one value per row; otherwise a request could get another's results.
 
     Raises:
-        FlowError: They have not.
+        FlowError: An output has the wrong length.
     """
     for name, values in outputs.items():
         if not isinstance(values, list) or len(values) != len(rows):

@@ -37,7 +37,7 @@ def import_model(
     """Add a model's folder, ``models:/NAME/VERSION`` or ``models:/NAME@ALIAS``, with its metrics.
 
     Raises:
-        VgdError: It cannot be had, or is refused.
+        VgdError: The model is unavailable or invalid.
     """
     if uri := _URI.fullmatch(source):
         with _client(server or environment.get("MLFLOW_TRACKING_URI", ""), environment) as client:
@@ -60,7 +60,7 @@ def import_model(
 def export_model(
     registry: Registry, version: Version, target: str, environment: Mapping[str, str]
 ) -> str:
-    """Write a version into a new folder, or register it at a server; return how MLflow names it.
+    """Write a version to a new folder, or register it on a server; return its MLflow URI.
 
     Raises:
         VgdError: The folder is not empty, or the server refuses.
@@ -83,7 +83,7 @@ def export_model(
 
 
 def _client(url: str, environment: Mapping[str, str]) -> httpx.Client:
-    """Return a client that logs in by MLflow's own variables."""
+    """Return an HTTP client that authenticates with MLflow's environment variables."""
     if not re.match(r"https?://[\w\[]", url):
         raise FlowError(
             f"Invalid MLflow server {url!r}. Specify a URL such as http://127.0.0.1:5000, or set "
@@ -128,7 +128,7 @@ class _Server:
         imported = read_model(read, trust)
         data = self._get("runs/get", run_id=run)["run"].get("data", {}) if run else {}
         for metric in data.get("metrics", ()):
-            if isinstance(metric.get("value"), int | float):  # NaN comes as a text
+            if isinstance(metric.get("value"), int | float):  # NaN arrives as a string
                 imported.metrics[metric["key"]] = metric["value"]
         return imported, f"models:/{name}/{number}"
 
@@ -191,7 +191,7 @@ class _Server:
 
 
 def _object(body: bytes, *, strict: bool) -> dict[str, Any]:
-    """Return a JSON object; for anything else raise, or give an empty one."""
+    """Parse a JSON object; for anything else, raise if ``strict`` or return an empty dict."""
     try:
         return msgspec.json.decode(body, type=dict[str, Any])
     except ValueError:

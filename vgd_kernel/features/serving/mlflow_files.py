@@ -1,8 +1,8 @@
-"""A version as the files of an MLflow model, and back; MLflow itself is not needed for that.
+"""Converts between a model version and MLflow's model files, without importing MLflow.
 
-ONNX and scikit-learn use MLflow's own flavors. A function and a model of Hugging Face use the
-flavor ``python_function`` with this module as its loader, so MLflow runs them where VisualGridDev
-is installed. The flavor ``vgd`` keeps what the others have no place for.
+ONNX and scikit-learn use MLflow's own flavors. A function and a Hugging Face model use the
+``python_function`` flavor with this module as its loader, so MLflow runs them where VisualGridDev
+is installed. The ``vgd`` flavor stores what the others cannot.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _FILES = {"onnx": "model.onnx", "sklearn": "model.skops", "python": "model.py"}
 
 
 class Imported(NamedTuple):
-    """What an MLflow model holds."""
+    """The contents of an MLflow model."""
 
     content: bytes
     recipe: Recipe
@@ -73,12 +73,12 @@ def files_of(version: Version, content: bytes) -> dict[str, bytes]:
 
 
 def read_model(read: Callable[[str], bytes], trust: tuple[str, ...] = ()) -> Imported:
-    """Return the model whose files a function reads by name.
+    """Read an MLflow model; ``read`` returns a file's content by name.
 
-    The types that the model itself calls trusted do not count: only those in ``trust`` do.
+    Only the types in ``trust`` are trusted, not those that the model itself lists.
 
     Raises:
-        FlowError: It is a pickle, of another flavor, or damaged.
+        FlowError: It is a pickle, has an unsupported flavor, or is damaged.
     """
     try:
         flavors = dict(yaml.safe_load(read(MANIFEST))["flavors"])
@@ -105,7 +105,7 @@ def read_model(read: Callable[[str], bytes], trust: tuple[str, ...] = ()) -> Imp
 
 
 class _PythonFunction:
-    """What MLflow's ``pyfunc.load_model`` wraps."""
+    """The model object that MLflow's ``pyfunc.load_model`` wraps."""
 
     def __init__(self, folder: Path) -> None:
         model = read_model(lambda name: (folder / name).read_bytes())

@@ -1,4 +1,4 @@
-"""What a ``predict`` node asks of the platform: trained models by name."""
+"""Protocols through which the ``predict`` node uses trained models."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ Where = Literal["auto", "sandbox", "service"]
 
 @dataclass(frozen=True, slots=True)
 class Prediction:
-    """What a model answered.
+    """A model's result.
 
     Attributes:
-        model: Its name.
+        model: The model's name.
         model_type: ``onnx``, ``sklearn``, ``python`` or ``huggingface``.
-        version: The version that answered.
-        prediction: Its first output: one value for one row, a list for several.
-        outputs: Its further outputs by name, such as ``probabilities``, in the same form.
+        version: The version that computed it.
+        prediction: The first output: one value for one row, a list for several.
+        outputs: Further outputs by name, such as ``probabilities``, in the same form.
     """
 
     model: str
@@ -35,7 +35,7 @@ class Predicting(Protocol):
     """A model that a node uses."""
 
     async def predict(self, data: Any, version: int = 0) -> Prediction:
-        """Answer one row or several; version 0 is the one in use.
+        """Predict one row or several; version 0 selects the active one.
 
         Raises:
             VgdError: There is no such model, the data does not fit it, or it failed.
@@ -43,7 +43,7 @@ class Predicting(Protocol):
 
 
 class Predictions(Protocol):
-    """The registry of models, and services of models elsewhere."""
+    """Gives nodes access to the model registry and to remote model services."""
 
     def names(self) -> list[str]:
         """Return the names of the registered models; reads the disk."""
@@ -51,17 +51,17 @@ class Predictions(Protocol):
     def open(
         self, ctx: Context, model: str, where: Where, shipped: Mapping[str, Any]
     ) -> Predicting:
-        """Return a model that lasts until the node stops; its first use loads it.
+        """Return a local model that lasts until the node stops; its first use loads it.
 
         Args:
             ctx: The node's context.
-            model: Its name.
-            where: Not ``service``.
-            shipped: The versions that the server has sent with a deployment; else empty.
+            model: The model's name.
+            where: ``auto`` or ``sandbox``.
+            shipped: The versions that the server sent with a deployment, if any.
         """
 
     def connect(self, ctx: Context, model: str, url: str, token: str) -> Predicting:
         """Return a model of the service at an address."""
 
     async def receive(self, request: Mapping[str, Any]) -> int:
-        """Take a piece of a model's file from a server; return how many bytes of it are here."""
+        """Store a chunk of a model file from the server; return the bytes received so far."""

@@ -1,4 +1,4 @@
-"""`ModelRegistry`: trained models in versions, from a notebook."""
+"""`ModelRegistry`: the notebook API for registering and serving trained models."""
 
 from __future__ import annotations
 
@@ -178,7 +178,7 @@ class ModelRegistry:
 
 
 def _saved(model: Any, *, batched: bool) -> tuple[bytes, Recipe]:
-    """Return an object in memory as the file of its kind."""
+    """Serialize an in-memory model; return its file content and recipe."""
     if inspect.isfunction(model):
         from vgd_kernel.notebook.node_ref import function_code
 

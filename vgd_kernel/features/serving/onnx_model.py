@@ -26,7 +26,7 @@ class OnnxModel:
     """
 
     def __init__(self, content: bytes, features: tuple[str, ...]) -> None:
-        """Load it.
+        """Load the graph.
 
         Raises:
             FlowError: It is damaged, or does not take rows.
@@ -34,7 +34,7 @@ class OnnxModel:
         options = onnxruntime.SessionOptions()
         options.intra_op_num_threads = options.inter_op_num_threads = 1
         options.log_severity_level = 4  # errors are raised; it would print them too
-        # else it takes weights that are not in the file from the present folder
+        # otherwise external weights are loaded from the working directory
         options.add_session_config_entry(_WEIGHTS_FOLDER, os.devnull)
         try:
             self._session = onnxruntime.InferenceSession(content, options, ["CPUExecutionProvider"])

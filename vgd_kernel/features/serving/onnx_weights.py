@@ -1,4 +1,4 @@
-"""An ONNX graph and the files of its weights as one file, so that one hash covers the model.
+"""Embeds an ONNX model's external weights in its file, so that one hash covers the model.
 
 PyTorch and MLflow write weights beside the graph by default ("external data"). The package
 ``onnx`` could join them, but is as large as the runtime; this needs four fields of ``onnx.proto``.
@@ -28,9 +28,9 @@ def neighbour(name: str) -> PurePosixPath:
 
 
 def with_weights(content: bytes, read: Callable[[str], bytes]) -> bytes:
-    """Return a model with its weights inside; ``read`` gives the files beside it by name.
+    """Return a model with its weights embedded; ``read`` returns a sibling file by name.
 
-    What cannot be parsed is returned as it is, for the runtime to say what is wrong.
+    Unparsable content is returned unchanged, so that the runtime reports the error.
     """
     read_once = cache(read)
 

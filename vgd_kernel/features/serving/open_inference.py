@@ -1,4 +1,4 @@
-"""The JSON objects of the Open Inference Protocol (v2, HTTP/REST), to rows and from outputs.
+"""The Open Inference Protocol (v2, HTTP/REST): JSON objects, data types and conversion to rows.
 
 See ``specification/protocol/inference_rest.md`` of kserve/open-inference-protocol. The first
 dimension of every tensor is the rows. One input is the rows themselves; several are the fields of
@@ -123,7 +123,7 @@ def _array(tensor: RequestInput) -> Any:
 
 
 def _output(name: str, values: list[Any], datatype: str | None) -> dict[str, Any]:
-    """Return an output tensor; what is no array of numbers goes as a text for each row."""
+    """Return an output tensor; nonnumeric values are sent as one string per row."""
     try:
         array = np.array(values)
     except ValueError:  # rows of different lengths

@@ -1,7 +1,7 @@
-"""A model by name: the versions in use, switched while requests run.
+"""Routes a model's requests to its active versions, and switches versions without downtime.
 
-A new version is loaded first and gets requests afterwards; the old one answers what it has taken
-and is unloaded then. One that does not load gets no request, and the old one goes on.
+A new version gets requests only after it has loaded; the old one finishes its requests and is then
+unloaded. If the new one fails to load, the old one stays active.
 """
 
 from __future__ import annotations
@@ -22,19 +22,19 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait, every
 
 FOLLOW_EVERY_S = 1.0
-"""How soon a change in the registry is noticed."""
+"""The registry's polling interval."""
 
 RETRY_AFTER_S = 10.0
-"""How long a version that did not load is not tried again."""
+"""Delay before retrying a version that failed to load."""
 
 UNLOAD_AFTER_S = 60.0
-"""A version that is not in use stays loaded so long, for those who ask for it by number."""
+"""An inactive version stays loaded this long, for requests that select it by number."""
 
 logger = logging.getLogger(__name__)
 
 
 class Catalogue(Protocol):
-    """Knows versions: the registry, or what a server has sent of its own."""
+    """A source of versions: the registry, or those that a server has shipped."""
 
     def traffic(self, name: str) -> Traffic:
         """Return the versions in use."""
@@ -44,12 +44,12 @@ class Catalogue(Protocol):
 
 
 class Predictor:
-    """Implements `vgd_kernel.features.serving.model.Predicting`; all calls on one loop.
+    """Implements `vgd_kernel.features.serving.model.Predicting`; use it from one event loop.
 
     Attributes:
-        name: Of the model.
+        name: The model's name.
         batchers: The loaded versions by number.
-        problem: Why the versions that should be in use are not; else empty.
+        problem: Why the selected versions are not active; otherwise empty.
     """
 
     def __init__(
@@ -60,7 +60,7 @@ class Predictor:
         capacity: Capacity,
         warn: Callable[[str], None] = logger.warning,
     ) -> None:
-        """Load nothing yet; ``warn`` hears when a switch fails."""
+        """Nothing is loaded yet; ``warn`` is called when a switch fails."""
         self.name = name
         self.batchers: dict[int, Batcher] = {}
         self.problem = ""
@@ -85,10 +85,10 @@ class Predictor:
         return prediction_of(batcher.version, await batcher.run(rows), is_single=is_single)
 
     async def choose(self, version: int = 0) -> Batcher:
-        """Return the version for the next request, loaded; 0 leaves it to the traffic split.
+        """Return the loaded version for the next request; 0 uses the traffic split.
 
         Raises:
-            VgdError: It is not there, or does not load.
+            VgdError: The version does not exist or fails to load.
         """
         if not version:
             if self._split is None:
@@ -101,10 +101,10 @@ class Predictor:
         return self.batchers[version]
 
     async def refresh(self) -> None:
-        """Switch to the versions that should be in use, and go on doing so.
+        """Switch to the selected versions, and start polling for changes.
 
         Raises:
-            VgdError: One does not load; nothing has changed then.
+            VgdError: A version fails to load; nothing has changed.
         """
         async with self._loading:
             traffic = await asyncio.to_thread(self._catalogue.traffic, self.name)

@@ -39,18 +39,17 @@ CREATE TABLE IF NOT EXISTS traffic (
 
 
 class Registry:
-    """The models of a user; any thread and any number of processes may use it.
+    """A user's models; safe to use from any thread and any number of processes.
 
     Attributes:
-        folder: Where it lies; made when it is first used.
+        folder: Its directory, created on first use.
     """
 
     def __init__(self, folder: Path) -> None:
-        """Touch nothing yet."""
         self.folder = folder
 
     def identity(self) -> str:
-        """Return what tells this registry from that of another machine."""
+        """Return an id that distinguishes this registry from those of other machines."""
         with self._database() as database:
             database.execute("INSERT OR IGNORE INTO registry VALUES (1, ?)", (uuid.uuid4().hex,))
             return str(database.execute("SELECT id FROM registry").fetchone()[0])
@@ -65,10 +64,10 @@ class Registry:
         source: str = "",
         metrics: Mapping[str, float] | None = None,
     ) -> Version:
-        """Return a new version; the newest one, if it has this content and these metrics.
+        """Add a version, or return the newest one if it has the same content and metrics.
 
         Raises:
-            FlowError: The name or a metric is wrong.
+            FlowError: The name or a metric is invalid.
         """
         check_name(name)
         measured = _numbers(metrics or {})
@@ -146,11 +145,11 @@ class Registry:
         return self.traffic(name)
 
     def file(self, sha256: str) -> Path:
-        """Return where a content lies, if it is here."""
+        """Return the path for a content hash; the file may not exist."""
         return self.folder / "files" / sha256
 
     def store(self, content: bytes) -> str:
-        """Keep a content, in place of a copy that may be damaged; return its hash."""
+        """Store content, replacing any possibly damaged copy; return its hash."""
         sha256 = hashlib.sha256(content).hexdigest()
         file = self.file(sha256)
         with self._writing():
@@ -162,7 +161,7 @@ class Registry:
         """Return the content of a version.
 
         Raises:
-            FlowError: It is gone, or is not what was added.
+            FlowError: The file is missing or has been modified.
         """
         file = self.file(version.sha256)
         content = file.read_bytes() if file.is_file() else b""

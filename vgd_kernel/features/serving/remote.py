@@ -1,4 +1,4 @@
-"""A model of a service elsewhere, asked by ``POST /predict``."""
+"""Client for a remote model service, which it calls with ``POST /predict``."""
 
 from __future__ import annotations
 
@@ -25,7 +25,6 @@ class RemoteModel:
     """Implements `vgd_kernel.features.serving.model.Predicting`."""
 
     def __init__(self, model: str, url: str, token: str, node_id: str) -> None:
-        """Connect to nothing yet."""
         self._url = url.rstrip("/").removesuffix("/predict") + "/predict"
         self._fields = {"model": model, "node_id": node_id}
         self._headers = {"Content-Type": "application/json"}

@@ -1,4 +1,4 @@
-"""Where a loaded model works: in a thread of this process, or in a sandbox."""
+"""Local model replicas, which run in a thread of this process or in a sandbox."""
 
 from __future__ import annotations
 
@@ -30,20 +30,19 @@ class Replica(Protocol):
 
 
 StartReplica = Callable[[Version], Awaitable[Replica | None]]
-"""Loads a version once more; gives None when it has replicas and there is no room for another."""
+"""Loads another replica; returns None if the version has one and there is no room for more."""
 
 
 class ThreadReplica:
-    """A model with a thread of its own."""
+    """A model that runs in a dedicated thread."""
 
     def __init__(self, model: Loaded) -> None:
-        """Take a loaded model; see `start`."""
         self._model = model
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="vgd-model")
 
     @classmethod
     async def start(cls, registry: Registry, version: Version) -> Replica:
-        """Load a version beside the loop."""
+        """Load a version without blocking the event loop."""
         recipe, features = version.recipe, version.signature.features
         return cls(await asyncio.to_thread(lambda: load(registry.read(version), recipe, features)))
 
@@ -60,7 +59,6 @@ class SandboxReplica:
     """A model in a confined worker, which may read its file and nothing else of the registry."""
 
     def __init__(self, place: ConfinedPlace) -> None:
-        """Take an open place; see `start`."""
         self._place = place
 
     @classmethod
@@ -68,7 +66,7 @@ class SandboxReplica:
         cls, sandboxes: Sandboxes, policy: Policy, registry: Registry, version: Version
     ) -> Replica:
         """Load a version under a policy; nothing of it runs in this process."""
-        await asyncio.to_thread(registry.read, version)  # is it what was added?
+        await asyncio.to_thread(registry.read, version)  # verifies the hash
         file = str(registry.file(version.sha256))
         recipe, features = msgspec.to_builtins(version.recipe), list(version.signature.features)
         modules = (

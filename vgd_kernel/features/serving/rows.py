@@ -1,4 +1,4 @@
-"""Data as people send it, as rows; and the outputs of rows, as people get them. No I/O."""
+"""Converts input data to rows, and model outputs to predictions. No I/O."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from vgd_kernel.features.serving.versions import Signature, Version
 
 Rows = list[Any]
 Outputs = dict[str, list[Any]]
-"""Name of an output to its value for each row; the first one is the prediction."""
+"""Maps each output's name to its value per row; the first output is the prediction."""
 
 Model = Callable[[Rows], Outputs]
 
 MOST_DEPTH = 16
-"""Of lists and objects in one another; a batch of videos has five."""
+"""Maximum nesting of lists and objects; a batch of videos has five levels."""
 
 _SCALARS = frozenset({int, float, str, bool, type(None)})
 
@@ -70,7 +70,7 @@ def rows_of(data: Any, signature: Signature) -> tuple[Rows, bool]:
         are_several = True
     elif signature.inputs:
         are_several = depth >= len(signature.inputs[0].shape)
-    else:  # a function does not say: a list of numbers is one row
+    else:  # functions declare no shape; a list of numbers is one row
         are_several = depth > 1 or all(isinstance(each, str) for each in data)
     return (data, False) if are_several else ([data], True)
 
@@ -117,7 +117,7 @@ def in_groups(model: Model, rows: Rows, key: Callable[[Any], Hashable]) -> Outpu
 
 
 def prediction_of(version: Version, outputs: Outputs, *, is_single: bool) -> Prediction:
-    """Return outputs in the form in which their data came."""
+    """Return outputs as a `Prediction`, unwrapped if the input was a single row."""
     values = {name: each[0] for name, each in outputs.items()} if is_single else dict(outputs)
     first = values.pop(next(iter(values)))
     return Prediction(version.name, version.recipe.kind, version.version, first, values)

@@ -1,4 +1,4 @@
-"""What the predict node asks its context for."""
+"""Provides the `Predictions` service to a run."""
 
 from __future__ import annotations
 

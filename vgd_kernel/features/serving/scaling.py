@@ -1,8 +1,7 @@
-"""How many replicas a version needs, by the depth of its queue. No I/O, no clock.
+"""Autoscaling: decides a version's replica count from its queue depth. No I/O, no clock.
 
-One more is started when the queue has not been empty for `GROW_AFTER_S`: a burst that the replicas
-work off by themselves is no reason. One ends when, for `SHRINK_AFTER_S`, the others could have done
-its work too.
+A replica is added when the queue has been nonempty for `GROW_AFTER_S`, so a short burst adds none.
+One is removed when the others could have done its work for `SHRINK_AFTER_S`.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ SHRINK_AFTER_S = 30.0
 
 @dataclass(slots=True)
 class Scaler:
-    """Decides between a least and a greatest number of replicas."""
+    """Chooses a replica count between a minimum and a maximum."""
 
     least: int = 1
     most: int = 1
@@ -24,13 +23,13 @@ class Scaler:
     _spare_since_s: float | None = None
 
     def look(self, now_s: float, *, replicas: int, busy: int, waiting: int) -> int:
-        """Return how many replicas there should be.
+        """Return the desired number of replicas.
 
         Args:
-            now_s: The time.
-            replicas: How many there are.
-            busy: How many of them work on a batch.
-            waiting: Requests that none has taken yet.
+            now_s: The current time.
+            replicas: The current number of replicas.
+            busy: The number that are running a batch.
+            waiting: The number of queued requests.
         """
         if replicas < self.least:
             return replicas + 1

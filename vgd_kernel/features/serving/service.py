@@ -1,4 +1,4 @@
-"""The service `Predictions`: models for the ``predict`` nodes of this process."""
+"""Implements the `Predictions` service for the ``predict`` nodes of this process."""
 
 from __future__ import annotations
 
@@ -26,7 +26,6 @@ class RegisteredModels:
     """Implements `vgd_kernel.features.serving.model.Predictions`."""
 
     def __init__(self, registry: Registry) -> None:
-        """Take the registry of this machine."""
         self._registry = registry
         self._receiving = threading.Lock()
 
@@ -70,7 +69,7 @@ class RegisteredModels:
 
 
 class _Deployed:
-    """The versions that a server has sent; or its registry, where this worker has the same."""
+    """The versions that a server shipped, or its registry if this worker shares that."""
 
     def __init__(self, registry: Registry, shipped: Mapping[str, Any]) -> None:
         self._registry = registry

@@ -1,8 +1,8 @@
-"""Models for the workers of a deployment, sent over the server's link before its flow starts.
+"""Sends a deployment's model files from the server to a worker before its flow starts.
 
-Files are stored by their hash, so a worker gets each one once and its own models are untouched.
-Which versions they are is written into the ``predict`` entries of the order, so that a device that
-restarts without its server still knows. A worker that shares the server's registry follows that.
+Files are stored by hash, so a worker gets each one once and its own models are untouched. The
+versions are recorded in the order's ``predict`` entries, so that a device can restart without its
+server. A worker that shares the server's registry follows the registry instead.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ PIECE_BYTES = 256 * 1024
 
 
 class Worker(Protocol):
-    """What shipping needs of a link."""
+    """The part of a worker link that shipping uses."""
 
     async def request(self, op: str, **fields: Any) -> Any:
         """Ask the worker."""
@@ -79,10 +79,10 @@ async def ship(registry: Registry, worker: Worker, flow: list[Entry]) -> list[En
 
 
 def receive(registry: Registry, request: Mapping[str, Any]) -> int:
-    """Take a piece of a file on a worker; return how many bytes of it are here.
+    """Store a chunk of a file on a worker; return the number of bytes received so far.
 
     Raises:
-        FlowError: The whole is not what its hash says.
+        FlowError: The complete file does not match its hash.
     """
     piece = msgspec.convert(request, _Piece)
     file = registry.file(piece.sha256)
@@ -91,7 +91,7 @@ def receive(registry: Registry, request: Mapping[str, Any]) -> int:
     part = file.with_suffix(".part")
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     with part.open("ab") as opened:
-        if opened.tell() == piece.offset:  # else the server goes on from where this is
+        if opened.tell() == piece.offset:  # otherwise the server resumes at the returned size
             opened.write(piece.data)
         size_bytes = opened.tell()
     if size_bytes >= piece.size_bytes:

@@ -1,4 +1,4 @@
-"""scikit-learn estimators, read by skops, which builds only types that are trusted."""
+"""Serves scikit-learn estimators, loaded with skops, which builds only trusted types."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ _WRAPPED = (
     "estimator",
     "_preprocessor",
 )
-"""Attributes in which an estimator keeps others that get the same columns."""
+"""Attributes that hold nested estimators with the same input columns."""
 
 
 class SklearnModel:
     """A fitted estimator or pipeline; a classifier gives its ``probabilities`` too."""
 
     def __init__(self, content: bytes, trusted: tuple[str, ...], features: tuple[str, ...]) -> None:
-        """Load it.
+        """Load the estimator.
 
         Raises:
             FlowError: It is damaged, not fitted, or holds types that are not trusted.
         """
         self._estimator = estimator = _load(content, trusted)
         self._columns = tuple(map(str, getattr(estimator, "feature_names_in_", ())))
-        self._count = int(getattr(estimator, "n_features_in_", 0))  # 0: it reads texts
+        self._count = int(getattr(estimator, "n_features_in_", 0))  # 0: it takes strings
         self._text_columns = _text_columns(estimator, list(range(self._count)))
         label = "INT64" if hasattr(estimator, "cluster_centers_") else "FP64"
         classes = getattr(estimator, "classes_", None)

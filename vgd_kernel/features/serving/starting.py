@@ -1,4 +1,4 @@
-"""Starts a service of models from what people say: on a command line, or in Python."""
+"""Starts a model service from the options of ``vgd model serve`` or `ModelRegistry.serve`."""
 
 from __future__ import annotations
 
@@ -29,18 +29,18 @@ def start_service(
     scheduler: Callable[[], str],
     identity: Path,
 ) -> ModelService:
-    """Return a service that answers; see `ModelService`.
+    """Start a service and wait until it listens; see `ModelService`.
 
     Args:
-        registry: Where the models are.
-        names: Which to serve.
-        host: Where to listen.
-        port: 0 takes a free one.
-        token: What callers must show; may be empty.
-        replicas: Least and most on a Dask cluster; None: one, in this process.
-        batch_rows: Most rows of a batch.
-        scheduler: Returns the address of that cluster; asked only for replicas.
-        identity: Folder of the identity for a cluster with TLS.
+        registry: The model registry.
+        names: The models to serve.
+        host: The address to listen on.
+        port: 0 picks a free port.
+        token: The bearer token; may be empty.
+        replicas: The minimum and maximum on a Dask cluster; None runs one in this process.
+        batch_rows: The maximum rows per batch.
+        scheduler: Returns the cluster's address; called only if ``replicas`` is set.
+        identity: The folder with the TLS identity for the cluster.
 
     Raises:
         VgdError: It cannot start.
@@ -63,10 +63,10 @@ def start_service(
 
 
 def scheduler_of(describe: Callable[[], dict[str, object]], limit_s: float = 60.0) -> str:
-    """Return the scheduler of a server, whose cluster starts when it is first asked for.
+    """Wait for the scheduler address of a server, whose cluster starts on demand.
 
     Raises:
-        FlowError: It has none in time.
+        FlowError: The wait timed out.
     """
     until_s = time.monotonic() + limit_s
     while not (cluster := describe())["scheduler"]:

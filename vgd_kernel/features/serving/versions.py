@@ -1,4 +1,4 @@
-"""What is known of a version of a model, and of the versions that are in use. No I/O."""
+"""Model version records, and the traffic split between active versions. No I/O."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import FlowError
 
 _ADDRESS = "vgd_kernel.services.serving.versions"
-"""Where this module was; a version is pickled to Dask workers, also those of earlier releases."""
+"""This module's former path; versions are also pickled to Dask workers of earlier releases."""
 
 Kind = Literal["onnx", "sklearn", "python", "huggingface"]
 Digest = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{64}\Z")]
@@ -29,12 +29,12 @@ class Tensor(msgspec.Struct, frozen=True):
 
 @pickled_as(_ADDRESS)
 class Signature(msgspec.Struct, frozen=True):
-    """What a model takes and gives.
+    """A model's inputs and outputs.
 
     Attributes:
-        inputs: Empty for a function, which does not say.
+        inputs: Empty for a function, which declares none.
         outputs: The first one is the prediction.
-        features: Names of the columns, where the model knows them.
+        features: The column names, if the model has them.
     """
 
     inputs: tuple[Tensor, ...] = ()
@@ -44,13 +44,13 @@ class Signature(msgspec.Struct, frozen=True):
 
 @pickled_as(_ADDRESS)
 class Recipe(msgspec.Struct, frozen=True):
-    """How a file becomes a model.
+    """Instructions for loading a model file.
 
     Attributes:
-        kind: What the file is.
-        function: The function of a Python file.
+        kind: The file's format.
+        function: The function to call in a Python file.
         batched: That function takes a list of rows, not one.
-        trusted: Types of a skops file that somebody has vouched for.
+        trusted: The types in a skops file that the user trusts.
     """
 
     kind: Kind
@@ -66,19 +66,19 @@ class Recipe(msgspec.Struct, frozen=True):
 
 @pickled_as(_ADDRESS)
 class Version(msgspec.Struct, frozen=True):
-    """A version of a model; it never changes.
+    """An immutable version of a model.
 
     Attributes:
-        name: Of the model.
-        version: From 1.
-        sha256: Of its file.
-        size_bytes: Of its file.
+        name: The model's name.
+        version: Its number, starting at 1.
+        sha256: The file's hash.
+        size_bytes: The file's size.
         recipe: How to load it.
-        signature: What it takes and gives.
+        signature: Its inputs and outputs.
         added_by: The account that added it.
         added_at: Seconds since 1970.
-        source: Where it came from, for people.
-        metrics: How well it did, by its author's measures.
+        source: Its origin, for display.
+        metrics: Evaluation metrics from its author.
     """
 
     name: str
@@ -94,14 +94,14 @@ class Version(msgspec.Struct, frozen=True):
 
 
 Traffic = dict[int, float]
-"""Version to its share of the requests; the shares add up to 1."""
+"""Maps versions to their shares of the requests, which add up to 1."""
 
 
 def check_name(name: str) -> None:
-    """Refuse what cannot stand in an address as the name of a model.
+    """Check that a model name is valid in a URL.
 
     Raises:
-        FlowError: It cannot.
+        FlowError: It is not.
     """
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,63}", name):
         raise FlowError(
@@ -126,10 +126,9 @@ def shares(weights: Mapping[int, float]) -> Traffic:
 
 
 class Split:
-    """Gives requests to versions by their shares, evenly: smooth weighted round robin (nginx)."""
+    """Distributes requests among versions by smooth weighted round robin, as nginx does."""
 
     def __init__(self, traffic: Traffic) -> None:
-        """Begin with nothing given out."""
         self.traffic = traffic
         self._credit = dict.fromkeys(traffic, 0.0)
 

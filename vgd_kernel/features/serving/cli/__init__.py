@@ -1,3 +1,3 @@
-"""The commands of this feature."""
+"""The ``vgd model`` command."""
 
 TASKS = {"deploy": ("model",)}

@@ -36,7 +36,6 @@ _COLUMNS = ("name", "version", "traffic", "kind", "hash", "added_by", "added", "
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     add = verbs.add_parser("add", help="add a version of a model")
     add.add_argument("source", metavar="FILE", help=".onnx, .skops, .py, or a Hugging Face name")
@@ -90,7 +89,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do what the verb asks for."""
+    """Run the subcommand."""
     from vgd_kernel.features.serving.registry import Registry
 
     settings = read_settings(Path.cwd())
@@ -111,7 +110,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _versions(registry: Registry, arguments: argparse.Namespace) -> list[Version]:
-    """Carry out a verb; return the versions that it is about."""
+    """Run a registry subcommand; return the versions to print."""
     name, source = arguments.name, getattr(arguments, "source", "")
     if arguments.verb == "add":
         from vgd_kernel.features.serving.adding import add_source

@@ -11,7 +11,7 @@ from vgd_kernel.features.serving.model import Predicting, Prediction
 from vgd_kernel.model import Context
 
 CHUNK_ROWS = 2000
-"""Sixteen of them fit the queue of a model, and one a request to a service."""
+"""Sixteen chunks fit in a model's queue, and one fits in a request to a service."""
 
 
 async def predict_column(

@@ -1,4 +1,4 @@
-"""The predict node: what a trained model says of a message."""
+"""The predict node: runs a trained model on a message's payload."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ class Predict(NodeWithCredentials):
         return await asyncio.to_thread(service(Predictions).names)
 
     def oversteps(self, policy: Policy) -> str:
-        """Return what a confined flow may not do: call a service that is not allowed by name."""
+        """Describe the policy violation if the service's host is not explicitly allowed."""
         if self.run_in != "service":
             return ""
         host, port = self._address()
