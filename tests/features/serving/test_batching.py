@@ -6,10 +6,10 @@ import pytest
 from waiting import until
 
 from vgd_kernel.features.serving import predictor as following
-from vgd_kernel.features.serving.batching import MOST_WAITING_ROWS, Batcher, Capacity
+from vgd_kernel.features.serving.batching import MAX_WAITING_ROWS, Batcher, Capacity
 from vgd_kernel.features.serving.dask_replicas import DaskReplicas
 from vgd_kernel.features.serving.errors import BusyError
-from vgd_kernel.features.serving.jobs import MOST_RUNNING, Jobs
+from vgd_kernel.features.serving.jobs import MAX_RUNNING, Jobs
 from vgd_kernel.features.serving.predictor import Predictor
 from vgd_kernel.features.serving.replicas import ThreadReplica
 from vgd_kernel.features.serving.scaling import Scaler
@@ -49,16 +49,16 @@ async def test_requests_are_joined_and_a_bad_one_fails_alone(registry):
 async def test_a_full_queue_refuses_and_jobs_can_be_cancelled(registry):
     replica, jobs = Held(), Jobs()
     batcher = Batcher(registry.version("sum"), replica, None, Capacity(batch_rows=1))
-    started = [jobs.start(batcher, [1], node_id="", is_single=True) for _ in range(MOST_RUNNING)]
+    started = [jobs.start(batcher, [1], node_id="", is_single=True) for _ in range(MAX_RUNNING)]
     with pytest.raises(BusyError, match="running jobs"):
         jobs.start(batcher, [1], node_id="", is_single=True)
-    await until(lambda: batcher.waiting_rows == MOST_RUNNING - 1)
+    await until(lambda: batcher.waiting_rows == MAX_RUNNING - 1)
     with pytest.raises(BusyError, match="rows are queued"):
-        await batcher.run([1] * MOST_WAITING_ROWS)
+        await batcher.run([1] * MAX_WAITING_ROWS)
     assert (await jobs.remove(started[1].id)).state == "cancelled"
     replica.go.set()
     await until(lambda: not jobs.running)
-    assert (len(replica.sizes), batcher.users) == (MOST_RUNNING - 1, 0)
+    assert (len(replica.sizes), batcher.users) == (MAX_RUNNING - 1, 0)
     await batcher.close()
 
 
@@ -78,7 +78,7 @@ def test_replicas_follow_a_queue_that_lasts_and_end_when_they_are_spare():
 async def test_a_change_in_the_registry_is_followed_and_the_old_version_unloaded(
     models, registry, monkeypatch
 ):
-    monkeypatch.setattr(following, "FOLLOW_EVERY_S", 0.02)
+    monkeypatch.setattr(following, "POLL_EVERY_S", 0.02)
     monkeypatch.setattr(following, "UNLOAD_AFTER_S", 0)
     predictor = Predictor("sum", registry, lambda v: ThreadReplica.start(registry, v), Capacity())
     assert (await predictor.predict([1, 0])).prediction == [1]

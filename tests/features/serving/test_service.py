@@ -18,8 +18,7 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.features.serving.model import Predictions
-from vgd_kernel.features.serving.nodes._column import CHUNK_ROWS
-from vgd_kernel.features.serving.nodes.predict import Predict
+from vgd_kernel.features.serving.nodes.predict import CHUNK_ROWS, Predict
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.service import RegisteredModels
 from vgd_kernel.model import installed

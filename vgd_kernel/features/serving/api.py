@@ -4,18 +4,29 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import hmac
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from importlib import metadata
 from typing import Annotated, Any
 
 from fastapi import FastAPI, Query, Request, Response
 from fastapi.exceptions import RequestValidationError
-from prometheus_client import CONTENT_TYPE_LATEST
+from prometheus_client import (
+    CONTENT_TYPE_LATEST,
+    CollectorRegistry,
+    Counter,
+    Histogram,
+    generate_latest,
+)
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
 from starlette.exceptions import HTTPException
+from starlette.responses import JSONResponse
+from starlette.types import ASGIApp, Receive, Scope, Send
 
 from vgd_kernel.features.serving import bodies, open_inference
-from vgd_kernel.features.serving.batching import MOST_WAITING_ROWS, Batcher
+from vgd_kernel.features.serving.batching import MAX_WAITING_ROWS, Batcher
 from vgd_kernel.features.serving.bodies import PredictRequest, PredictResponse, answer, documented
 from vgd_kernel.features.serving.errors import (
     BusyError,
@@ -23,29 +34,30 @@ from vgd_kernel.features.serving.errors import (
     TooLargeError,
     UnknownModelError,
 )
-from vgd_kernel.features.serving.exporter import Metrics
-from vgd_kernel.features.serving.gate import Gate
-from vgd_kernel.features.serving.jobs import MOST_JOBS, MOST_RUNNING, Jobs
+from vgd_kernel.features.serving.jobs import MAX_JOBS, MAX_RUNNING, Jobs
+from vgd_kernel.features.serving.metrics import ERRORS, JOBS, OF_BATCHERS, REQUESTS
 from vgd_kernel.features.serving.open_inference import InferenceRequest
 from vgd_kernel.features.serving.predictor import Predictor
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.rows import (
-    MOST_DEPTH,
+    MAX_DEPTH,
     Outputs,
     Rows,
     plain,
     prediction_of,
     rows_of,
 )
+from vgd_kernel.features.serving.versions import Version
 from vgd_kernel.model.errors import PeerError, VgdError
+from vgd_kernel.system.http import is_local_host, is_own_origin
 
 _VERSION = metadata.version("visualgriddev")
 
 LIMITS = (
-    f"A request can have at most {bodies.MOST_BODY_BYTES >> 20} MiB, {MOST_DEPTH} levels of "
-    f"nesting and {bodies.MOST_ROWS:,} rows, and a job at most {bodies.MOST_JOB_ROWS:,} rows "
-    f"(otherwise 413). At most {MOST_WAITING_ROWS:,} rows can be queued per version, and "
-    f"{MOST_RUNNING} jobs can run at once (otherwise 503). The last {MOST_JOBS} jobs are retained "
+    f"A request can have at most {bodies.MAX_BODY_BYTES >> 20} MiB, {MAX_DEPTH} levels of "
+    f"nesting and {bodies.MAX_ROWS:,} rows, and a job at most {bodies.MAX_JOB_ROWS:,} rows "
+    f"(otherwise 413). At most {MAX_WAITING_ROWS:,} rows can be queued per version, and "
+    f"{MAX_RUNNING} jobs can run at once (otherwise 503). The last {MAX_JOBS} jobs are retained "
     "in memory for an hour."
 )
 
@@ -69,19 +81,19 @@ class _Routes:
     async def predict(self, request: Request) -> Response:
         """Predict one row or several. Requests that arrive together are run as one batch."""
         body = await bodies.read(request, PredictRequest)
-        batcher = await self._chosen(body)
+        batcher = await self._batcher_for(body)
         rows, is_single = rows_of(plain(body.data), batcher.version.signature)
-        it = prediction_of(batcher.version, await self._run(batcher, rows), is_single=is_single)
-        fields = it.model, it.model_type, it.version, it.prediction, it.outputs
+        result = prediction_of(batcher.version, await self._run(batcher, rows), is_single=is_single)
+        fields = result.model, result.model_type, result.version, result.prediction, result.outputs
         return answer(PredictResponse(*fields, body.node_id))
 
     async def start_job(self, request: Request) -> Response:
         """Predict in the background. Fetch the result from the address in `Location`."""
         body = await bodies.read(request, PredictRequest)
         data = await asyncio.to_thread(plain, body.data)
-        batcher = await self._chosen(body)
+        batcher = await self._batcher_for(body)
         rows, is_single = rows_of(data, batcher.version.signature)
-        _check_count(rows, bodies.MOST_JOB_ROWS, "Split them into several jobs.")
+        _check_count(rows, bodies.MAX_JOB_ROWS, "Split them into several jobs.")
         job = self._jobs.start(batcher, rows, node_id=body.node_id, is_single=is_single)
         return answer(job.to_json(), 202, {"Location": f"/jobs/{job.id}"})
 
@@ -143,7 +155,7 @@ class _Routes:
         outputs = await self._run(batcher, open_inference.rows_in(body, batcher.version))
         return answer(open_inference.response(body, batcher.version, outputs))
 
-    async def refuse(self, request: Request, error: Exception) -> Response:
+    async def handle_error(self, request: Request, error: Exception) -> Response:
         """Convert any failure to an Open Inference Protocol error response."""
         status = next((code for kind, code in _STATUSES if isinstance(error, kind)), 500)
         text, headers = str(error), {"Retry-After": "1"} if status == 503 else {}
@@ -157,10 +169,10 @@ class _Routes:
         return answer({"error": text.encode(errors="replace").decode()}, status, headers)
 
     async def _run(self, batcher: Batcher, rows: Rows) -> Outputs:
-        _check_count(rows, bodies.MOST_ROWS, "Send them to /jobs.")
-        began_s = time.perf_counter()
+        _check_count(rows, bodies.MAX_ROWS, "Send them to /jobs.")
+        started_s = time.perf_counter()
         outputs = await batcher.run(rows)
-        self._metrics.answered(batcher.version, time.perf_counter() - began_s)
+        self._metrics.succeeded(batcher.version, time.perf_counter() - started_s)
         return outputs
 
     def _predictor(self, name: str) -> Predictor:
@@ -171,7 +183,7 @@ class _Routes:
             )
         return self._predictors[name]
 
-    async def _chosen(self, body: PredictRequest) -> Batcher:
+    async def _batcher_for(self, body: PredictRequest) -> Batcher:
         """Return the version for a request; its model type is a kind, or the name of a model."""
         name, kind = body.model, body.model_type
         if kind in self._predictors and name in ("", kind):
@@ -197,7 +209,7 @@ class _Routes:
 def make_app(
     predictors: Mapping[str, Predictor], registry: Registry, jobs: Jobs, token: str = ""
 ) -> FastAPI:
-    """Return the application for some loaded models; see `Gate` for the token."""
+    """Return the application for some loaded models; see `AuthMiddleware` for the token."""
     routes = _Routes(predictors, registry, jobs)
     app = FastAPI(title="VisualGridDev models", version=_VERSION, description=LIMITS)
     app.post("/predict", openapi_extra=documented(PredictRequest, PredictResponse))(routes.predict)
@@ -221,8 +233,8 @@ def make_app(
         extra_of_post = extra | documented(InferenceRequest)
         app.post(f"{path}/infer", openapi_extra=extra_of_post, **protocol)(routes.infer)
     for kind in (VgdError, HTTPException, RequestValidationError):
-        app.add_exception_handler(kind, routes.refuse)
-    app.add_middleware(Gate, token=token)
+        app.add_exception_handler(kind, routes.handle_error)
+    app.add_middleware(AuthMiddleware, token=token)
     _complete(app, has_token=bool(token))
     return app
 
@@ -264,6 +276,85 @@ def _number(request: Request) -> int:
     return int(text or 0)
 
 
-def _check_count(rows: Rows, most: int, advice: str) -> None:
-    if len(rows) > most:
-        raise TooLargeError(f"Got {len(rows):,} rows; the limit is {most:,}. {advice}")
+def _check_count(rows: Rows, limit: int, advice: str) -> None:
+    if len(rows) > limit:
+        raise TooLargeError(f"Got {len(rows):,} rows; the limit is {limit:,}. {advice}")
+
+
+_BUCKETS_S = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 2.5, 10, 60)
+
+
+class Metrics(Collector):
+    """Prometheus collector: counts requests, and reads the batchers' gauges on each scrape."""
+
+    def __init__(self, predictors: Iterable[Predictor], jobs: Jobs) -> None:
+        self._predictors = tuple(predictors)
+        self._jobs = jobs
+        self._registry = CollectorRegistry()
+        self._registry.register(self)
+        self._durations = Histogram(
+            REQUESTS.name, REQUESTS.sentence, REQUESTS.labels,
+            buckets=_BUCKETS_S, registry=self._registry,
+        )  # fmt: skip
+        self._errors = Counter(ERRORS.name, ERRORS.sentence, ERRORS.labels, registry=self._registry)
+
+    def succeeded(self, version: Version, duration_s: float) -> None:
+        """Record a successful request."""
+        self._durations.labels(version.name, version.version).observe(duration_s)
+
+    def failed(self, status: int) -> None:
+        """Record a failed request."""
+        self._errors.labels(status).inc()
+
+    def text(self) -> bytes:
+        """Return the metrics in Prometheus text format."""
+        return generate_latest(self._registry)
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the current metrics of the batchers and jobs."""
+        for row in OF_BATCHERS:
+            name = row.name.removeprefix("vgd_model_").removesuffix("_total")
+            family = CounterMetricFamily if row.kind == "counter" else GaugeMetricFamily
+            metric = family(row.name, row.sentence, labels=row.labels)
+            for predictor in self._predictors:
+                for number, batcher in predictor.batchers.items():
+                    metric.add_metric((predictor.name, str(number)), getattr(batcher, name))
+            yield metric
+        yield GaugeMetricFamily(JOBS.name, JOBS.sentence, value=self._jobs.running)
+
+
+OPEN_PATHS = frozenset({"/health", "/v2/health/live", "/v2/health/ready", "/docs", "/openapi.json"})
+"""Health probes send no token, and the docs page is where users enter theirs."""
+
+
+class AuthMiddleware:
+    """ASGI middleware that authenticates requests.
+
+    With a token, requests must present it. Without one, the service listens on the loopback
+    interface, and rejects cross-origin requests from web pages.
+    """
+
+    def __init__(self, app: ASGIApp, token: str) -> None:
+        self._app = app
+        self._token = token.encode()
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        refusal = None if scope["path"] in OPEN_PATHS else self._refusal(dict(scope["headers"]))
+        await (refusal or self._app)(scope, receive, send)
+
+    def _refusal(self, headers: dict[bytes, bytes]) -> JSONResponse | None:
+        if self._token:
+            scheme, _, token = headers.get(b"authorization", b"").partition(b" ")
+            if scheme.lower() == b"bearer" and hmac.compare_digest(token.strip(), self._token):
+                return None
+            error = "Missing or invalid token. Send the header Authorization: Bearer TOKEN"
+            return JSONResponse({"error": error}, 401, {"WWW-Authenticate": "Bearer"})
+        host, origin = headers.get(b"host", b"localhost").decode("latin-1"), headers.get(b"origin")
+        page = None if origin is None else origin.decode("latin-1")
+        if is_local_host(host) and is_own_origin(page, host):
+            return None
+        error = (
+            "This service has no token, so it accepts only requests with a localhost host and "
+            "origin. To use it behind a proxy, start it with --token-file."
+        )
+        return JSONResponse({"error": error}, 403)

@@ -26,10 +26,10 @@ from vgd_kernel.system.tasks import cancel_and_wait
 BATCH_ROWS = 64
 """Requests are combined up to this many rows; a larger request is its own batch."""
 
-MOST_WAITING_ROWS = 50_000
+MAX_WAITING_ROWS = 50_000
 """Beyond this, a request is rejected immediately rather than answered too late."""
 
-LOOK_EVERY_S = 0.1
+SCALE_EVERY_S = 0.1
 RETRY_AFTER_S = 5.0
 """Delay after an additional replica failed to start."""
 
@@ -78,7 +78,7 @@ class Batcher:
         self._arrived = asyncio.Event()
         self._working: dict[Replica, asyncio.Task[None]] = {}
         self._busy: set[Replica] = set()
-        self._employ(first)
+        self._add_replica(first)
         self._scaling = asyncio.ensure_future(self._scale(start)) if capacity.most > 1 else None
 
     @property
@@ -92,18 +92,18 @@ class Batcher:
         Raises:
             VgdError: The queue is full, or the model failed for these rows.
         """
-        if self._queue and self.waiting_rows + len(rows) > MOST_WAITING_ROWS:
+        if self._queue and self.waiting_rows + len(rows) > MAX_WAITING_ROWS:
             raise BusyError(
                 f"{self.waiting_rows:,} rows are queued for {self.version.name}; the limit is "
-                f"{MOST_WAITING_ROWS:,}. Try again later, or allow more replicas."
+                f"{MAX_WAITING_ROWS:,}. Try again later, or allow more replicas."
             )
-        answer: asyncio.Future[Outputs] = asyncio.get_running_loop().create_future()
-        self._queue.append((rows, answer))
+        future: asyncio.Future[Outputs] = asyncio.get_running_loop().create_future()
+        self._queue.append((rows, future))
         self.waiting_rows += len(rows)
         self._arrived.set()
         self.users += 1
         try:
-            return await answer
+            return await future
         finally:
             self.users -= 1
             self.used_s = time.monotonic()
@@ -112,13 +112,13 @@ class Batcher:
         """Unload all replicas; requests that still wait fail."""
         await cancel_and_wait(self._scaling)
         for replica in tuple(self._working):
-            await self._dismiss(replica)
+            await self._remove_replica(replica)
         _fail(list(self._queue), _stopped())
 
-    def _employ(self, replica: Replica) -> None:
+    def _add_replica(self, replica: Replica) -> None:
         self._working[replica] = asyncio.ensure_future(self._work(replica))
 
-    async def _dismiss(self, replica: Replica) -> None:
+    async def _remove_replica(self, replica: Replica) -> None:
         self._working.pop(replica).cancel()
         await replica.close()
 
@@ -130,7 +130,7 @@ class Batcher:
             batch = self._take()
             self._busy.add(replica)
             try:
-                await self._answer(replica, batch)
+                await self._run_batch(replica, batch)
             except asyncio.CancelledError:
                 _fail(batch, _stopped())
                 raise
@@ -142,14 +142,14 @@ class Batcher:
         part = math.ceil(self.waiting_rows / len(self._working))
         room, batch = min(self._capacity.batch_rows, part), list[_Request]()
         while self._queue and (not batch or len(self._queue[0][0]) <= room):
-            rows, answer = request = self._queue.popleft()
+            rows, future = request = self._queue.popleft()
             self.waiting_rows -= len(rows)
-            if not answer.done():  # else its caller has gone
+            if not future.done():  # else its caller has gone
                 room -= len(rows)
                 batch.append(request)
         return batch
 
-    async def _answer(self, replica: Replica, batch: list[_Request]) -> None:
+    async def _run_batch(self, replica: Replica, batch: list[_Request]) -> None:
         rows = [row for request, _ in batch for row in request]
         if not rows:
             return
@@ -158,8 +158,8 @@ class Batcher:
         except Exception as error:  # noqa: BLE001 - the boundary of a model; its callers get it
             if len(batch) > 1 and not isinstance(error, PeerError):
                 # Bisect to find the bad request, so that the others succeed.
-                await self._answer(replica, batch[: len(batch) // 2])
-                await self._answer(replica, batch[len(batch) // 2 :])
+                await self._run_batch(replica, batch[: len(batch) // 2])
+                await self._run_batch(replica, batch[len(batch) // 2 :])
             elif isinstance(error, VgdError):
                 _fail(batch, error)
             else:
@@ -168,15 +168,15 @@ class Batcher:
         self.batches += 1
         self.rows += len(rows)
         end = 0
-        for request, answer in batch:
+        for request, future in batch:
             start, end = end, end + len(request)
-            if not answer.done():
-                answer.set_result({name: values[start:end] for name, values in outputs.items()})
+            if not future.done():
+                future.set_result({name: values[start:end] for name, values in outputs.items()})
 
     async def _scale(self, start: StartReplica) -> None:
         scaler = Scaler(self._capacity.least, self._capacity.most)
         while True:
-            await asyncio.sleep(LOOK_EVERY_S)
+            await asyncio.sleep(SCALE_EVERY_S)
             count = scaler.look(
                 time.monotonic(),
                 replicas=self.replicas,
@@ -185,7 +185,9 @@ class Batcher:
             )
             if count < self.replicas:
                 with contextlib.suppress(StopIteration):
-                    await self._dismiss(next(r for r in self._working if r not in self._busy))
+                    await self._remove_replica(
+                        next(r for r in self._working if r not in self._busy)
+                    )
             elif count > self.replicas:
                 try:
                     replica = await start(self.version)
@@ -195,7 +197,7 @@ class Batcher:
                 if replica is None:
                     await asyncio.sleep(RETRY_AFTER_S)
                 else:
-                    self._employ(replica)
+                    self._add_replica(replica)
 
 
 def _stopped() -> BusyError:
@@ -203,6 +205,6 @@ def _stopped() -> BusyError:
 
 
 def _fail(batch: list[_Request], error: Exception) -> None:
-    for _, answer in batch:
-        if not answer.done():
-            answer.set_exception(error)
+    for _, future in batch:
+        if not future.done():
+            future.set_exception(error)

@@ -15,9 +15,9 @@ from vgd_kernel.system import http
 
 BodyT = TypeVar("BodyT")
 
-MOST_BODY_BYTES = 16 * 2**20
-MOST_ROWS = 10_000
-MOST_JOB_ROWS = 1_000_000
+MAX_BODY_BYTES = 16 * 2**20
+MAX_ROWS = 10_000
+MAX_JOB_ROWS = 1_000_000
 BODY_LIMIT_S = 60.0
 
 
@@ -57,7 +57,7 @@ async def read(request: Request, kind: type[BodyT]) -> BodyT:
     length = request.headers.get("content-length")
     try:
         async with asyncio.timeout(BODY_LIMIT_S):
-            body = await http.read_all(request.receive, MOST_BODY_BYTES, length)
+            body = await http.read_all(request.receive, MAX_BODY_BYTES, length)
     except TimeoutError:
         body = None
     except http.TooLargeError:

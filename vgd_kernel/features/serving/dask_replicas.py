@@ -51,8 +51,8 @@ class DaskReplicas:
         """See `StartReplica`."""
         taken = {each.worker for each in self.running if each.version == version}
         workers = await self._workers(wait_s=0 if taken else WORKER_WAIT_S)
-        crowd = Counter(each.worker for each in self.running)
-        free = sorted(set(workers) - taken, key=lambda worker: (crowd[worker], worker))
+        load_by_worker = Counter(each.worker for each in self.running)
+        free = sorted(set(workers) - taken, key=lambda worker: (load_by_worker[worker], worker))
         if not free and taken:
             return None
         if not free:

@@ -28,7 +28,7 @@ from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 DRAIN_LIMIT_S = 10
 """Grace period for requests in progress when the service stops."""
 
-MOST_CONNECTIONS = 2048
+MAX_CONNECTIONS = 2048
 
 
 class ModelService:
@@ -136,7 +136,7 @@ class ModelService:
             config = uvicorn.Config(
                 make_app(self._predictors, self._registry, jobs, self.token),
                 lifespan="off", ws="none", log_config=None, access_log=False, proxy_headers=False,
-                limit_concurrency=MOST_CONNECTIONS, timeout_graceful_shutdown=DRAIN_LIMIT_S,
+                limit_concurrency=MAX_CONNECTIONS, timeout_graceful_shutdown=DRAIN_LIMIT_S,
             )  # fmt: skip
             self._started.set_result(None)  # the socket already accepts connections
             await _Server(config, self._stopping).serve([self._socket])

@@ -18,11 +18,11 @@ from vgd_kernel.features.serving.rows import Outputs, Rows, prediction_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait
 
-MOST_RUNNING = 8
-MOST_JOBS = 64
+MAX_RUNNING = 8
+MAX_JOBS = 64
 """Most retained jobs; the oldest finished one is evicted for a new one."""
 
-KEEP_S = 3600.0
+RETENTION_S = 3600.0
 STEP_ROWS = 256
 BUSY_PAUSE_S = 0.2
 
@@ -64,9 +64,9 @@ class Jobs:
         Raises:
             BusyError: Too many jobs are running.
         """
-        if self.running >= MOST_RUNNING:
+        if self.running >= MAX_RUNNING:
             raise BusyError(
-                f"The limit of {MOST_RUNNING} running jobs has been reached. Try again later."
+                f"The limit of {MAX_RUNNING} running jobs has been reached. Try again later."
             )
         self._forget(room=1)
         job = Job(uuid.uuid4().hex, node_id, len(rows))
@@ -94,7 +94,7 @@ class Jobs:
         self._forget(room=0)
         if id not in self._jobs:
             raise UnknownModelError(
-                f"Job {id[:40]!r} was not found. The last {MOST_JOBS} jobs are retained for an "
+                f"Job {id[:40]!r} was not found. The last {MAX_JOBS} jobs are retained for an "
                 "hour, or until the service stops. Submit it again."
             )
         return self._jobs[id]
@@ -114,7 +114,7 @@ class Jobs:
 
     def _forget(self, *, room: int) -> None:
         for job in [job for job in self._jobs.values() if job.ended.is_set()]:
-            if len(self._jobs) + room > MOST_JOBS or time.monotonic() - job.ended_s > KEEP_S:
+            if len(self._jobs) + room > MAX_JOBS or time.monotonic() - job.ended_s > RETENTION_S:
                 del self._jobs[job.id]
 
 

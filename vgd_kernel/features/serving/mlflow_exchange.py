@@ -11,9 +11,9 @@ from typing import Any
 import httpx
 import msgspec
 
-from vgd_kernel.features.serving.adding import MOST_FILE_BYTES, add_content, read_file
 from vgd_kernel.features.serving.errors import brief
 from vgd_kernel.features.serving.mlflow_files import Imported, files_of, read_model
+from vgd_kernel.features.serving.registration import MAX_FILE_BYTES, add_content, read_file
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.versions import Version
 from vgd_kernel.model.errors import FlowError, RequestError
@@ -179,7 +179,7 @@ class _Server:
         too_large = RequestError(f"{where} sent a file larger than 2 GiB.")
         try:
             with self._client.stream(verb, path, **request) as response:
-                body = b"".join(limited(response.iter_bytes(), MOST_FILE_BYTES, too_large))
+                body = b"".join(limited(response.iter_bytes(), MAX_FILE_BYTES, too_large))
         except httpx.HTTPError as error:
             raise RequestError(f"{where} cannot be reached: {brief(error)}.") from None
         if response.status_code != 200:

@@ -16,10 +16,10 @@ from typing import Any, NamedTuple
 import msgspec
 import yaml
 
-from vgd_kernel.features.serving.adding import PICKLE_ADVICE
 from vgd_kernel.features.serving.errors import brief
 from vgd_kernel.features.serving.loading import load
-from vgd_kernel.features.serving.onnx_weights import neighbour, with_weights
+from vgd_kernel.features.serving.onnx_weights import sibling_path, with_weights
+from vgd_kernel.features.serving.registration import PICKLE_ADVICE
 from vgd_kernel.features.serving.rows import plain, rows_of
 from vgd_kernel.features.serving.versions import Recipe, Version
 from vgd_kernel.model.errors import FlowError
@@ -93,7 +93,7 @@ def read_model(read: Callable[[str], bytes], trust: tuple[str, ...] = ()) -> Imp
                 f"The MLflow model has the flavors {', '.join(map(str, flavors))}; expected onnx, "
                 f'or sklearn with serialization_format="skops", not a pickle. {PICKLE_ADVICE}'
             )
-        path = neighbour(own.data)
+        path = sibling_path(own.data)
     except (yaml.YAMLError, LookupError, TypeError, ValueError, AttributeError) as error:
         raise FlowError(f"{MANIFEST} is not a valid MLflow file: {brief(error)}.") from None
     content = read(str(path))

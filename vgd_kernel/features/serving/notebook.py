@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
-from vgd_kernel.features.serving.adding import add_content, add_source
 from vgd_kernel.features.serving.batching import BATCH_ROWS
+from vgd_kernel.features.serving.launcher import scheduler_of, start_service
 from vgd_kernel.features.serving.loading import needing
+from vgd_kernel.features.serving.registration import add_content, add_source
 from vgd_kernel.features.serving.registry import Registry
-from vgd_kernel.features.serving.starting import scheduler_of, start_service
 from vgd_kernel.features.serving.versions import Recipe, Traffic, Version
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import identity_folder, models_folder, read_settings, whole_environment

@@ -10,8 +10,8 @@ import numpy as np
 import onnxruntime
 
 from vgd_kernel.features.serving.errors import DataError, brief
+from vgd_kernel.features.serving.open_inference import array_of
 from vgd_kernel.features.serving.rows import Outputs, Rows, features_of, in_groups
-from vgd_kernel.features.serving.tensors import array_of
 from vgd_kernel.features.serving.versions import Signature, Tensor
 from vgd_kernel.model.errors import FlowError
 

@@ -15,7 +15,7 @@ from vgd_kernel.model.errors import FlowError
 _GRAPH, _INITIALIZER, _RAW_DATA, _EXTERNAL_DATA, _DATA_LOCATION = 7, 5, 9, 13, 14
 
 
-def neighbour(name: str) -> PurePosixPath:
+def sibling_path(name: str) -> PurePosixPath:
     """Return the path of a file that a model names.
 
     Raises:
@@ -40,9 +40,9 @@ def with_weights(content: bytes, read: Callable[[str], bytes]) -> bytes:
         place = {pair[1].decode(): pair[2].decode() for pair in pairs}
         if not place:
             return data
-        file, offset = read_once(str(neighbour(place["location"]))), int(place.get("offset", 0))
+        file, offset = read_once(str(sibling_path(place["location"]))), int(place.get("offset", 0))
         weights = file[offset : offset + int(place.get("length", len(file)))]
-        rest = (whole for n, _, whole in fields if n not in (_EXTERNAL_DATA, _DATA_LOCATION))
+        rest = (encoded for n, _, encoded in fields if n not in (_EXTERNAL_DATA, _DATA_LOCATION))
         return b"".join(rest) + _field(_RAW_DATA, weights)
 
     try:
@@ -55,7 +55,8 @@ def with_weights(content: bytes, read: Callable[[str], bytes]) -> bytes:
 
 def _changed(message: bytes, number: int, change: Callable[[bytes], bytes]) -> bytes:
     return b"".join(
-        _field(n, change(value)) if n == number else whole for n, value, whole in _fields(message)
+        _field(n, change(value)) if n == number else encoded
+        for n, value, encoded in _fields(message)
     )
 
 

@@ -15,8 +15,7 @@ import msgspec
 import numpy as np
 
 from vgd_kernel.features.serving.errors import DataError
-from vgd_kernel.features.serving.rows import MOST_DEPTH, Outputs, Rows
-from vgd_kernel.features.serving.tensors import DTYPES, array_of, datatype_of
+from vgd_kernel.features.serving.rows import MAX_DEPTH, Outputs, Rows
 from vgd_kernel.features.serving.versions import Tensor, Version
 
 Parameters = dict[str, str | float | bool]
@@ -35,7 +34,7 @@ class RequestInput(msgspec.Struct):
 
     name: str
     shape: Annotated[
-        list[Annotated[int, msgspec.Meta(ge=1)]], msgspec.Meta(min_length=1, max_length=MOST_DEPTH)
+        list[Annotated[int, msgspec.Meta(ge=1)]], msgspec.Meta(min_length=1, max_length=MAX_DEPTH)
     ]
     datatype: str
     data: list[Any]
@@ -136,3 +135,45 @@ def _output(name: str, values: list[Any], datatype: str | None) -> dict[str, Any
         datatype, shape = "BYTES", (len(values),)
         data = [v if isinstance(v, str) else msgspec.json.encode(v).decode() for v in values]
     return {"name": name, "datatype": datatype, "shape": shape, "data": data}
+
+
+DTYPES: dict[str, Any] = {
+    "BOOL": np.bool_,
+    **{
+        f"{sign}INT{bits}": f"{sign}int{bits}".lower()
+        for sign in ("U", "")
+        for bits in (8, 16, 32, 64)
+    },
+    **{f"FP{bits}": f"float{bits}" for bits in (16, 32, 64)},
+    "BYTES": object,
+}
+
+
+def array_of(values: Any, tensor: Tensor) -> Any:
+    """Return nested lists as an array of a tensor's type; nothing is rounded or wrapped around.
+
+    Raises:
+        DataError: They are uneven, or of another type.
+    """
+    dtype = np.dtype(DTYPES.get(tensor.datatype, object))
+    try:
+        if dtype.kind == "O":
+            array = np.array(values, object)
+            if all(isinstance(each, str) for each in array.flat):
+                return array
+        elif (exact := np.array(values)).dtype.kind in "biuf":
+            with np.errstate(all="raise", under="ignore"):
+                array = exact.astype(dtype)
+            if dtype.kind == "f" or (array == exact).all():
+                return array
+    except (ValueError, ArithmeticError):
+        pass  # the same message as for a wrong type
+    raise DataError(
+        f"Got {str(values)[:80]} for {tensor.name}; expected values of type {tensor.datatype} in "
+        "lists of equal length, with no missing values."
+    )
+
+
+def datatype_of(array: Any) -> str:
+    """Return the protocol's name for the type of an array."""
+    return next((name for name, dtype in DTYPES.items() if array.dtype == dtype), "BYTES")

@@ -21,7 +21,7 @@ from vgd_kernel.features.serving.versions import Split, Traffic, Version
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait, every
 
-FOLLOW_EVERY_S = 1.0
+POLL_EVERY_S = 1.0
 """The registry's polling interval."""
 
 RETRY_AFTER_S = 10.0
@@ -33,7 +33,7 @@ UNLOAD_AFTER_S = 60.0
 logger = logging.getLogger(__name__)
 
 
-class Catalogue(Protocol):
+class Catalog(Protocol):
     """A source of versions: the registry, or those that a server has shipped."""
 
     def traffic(self, name: str) -> Traffic:
@@ -55,7 +55,7 @@ class Predictor:
     def __init__(
         self,
         name: str,
-        catalogue: Catalogue,
+        catalog: Catalog,
         start: StartReplica,
         capacity: Capacity,
         warn: Callable[[str], None] = logger.warning,
@@ -64,14 +64,14 @@ class Predictor:
         self.name = name
         self.batchers: dict[int, Batcher] = {}
         self.problem = ""
-        self._catalogue = catalogue
+        self._catalog = catalog
         self._start = start
         self._capacity = capacity
         self._warn = warn
         self._split: Split | None = None
         self._loading = asyncio.Lock()
         self._failures: dict[int, tuple[float, VgdError]] = {}
-        self._following: asyncio.Task[None] | None = None
+        self._polling: asyncio.Task[None] | None = None
 
     @property
     def traffic(self) -> Traffic:
@@ -107,18 +107,18 @@ class Predictor:
             VgdError: A version fails to load; nothing has changed.
         """
         async with self._loading:
-            traffic = await asyncio.to_thread(self._catalogue.traffic, self.name)
+            traffic = await asyncio.to_thread(self._catalog.traffic, self.name)
             if traffic != self.traffic:
                 for version in traffic:
                     await self._load(version)
                 self._split = Split(traffic)
             self.problem = ""
-        if self._following is None:
-            self._following = asyncio.ensure_future(every(FOLLOW_EVERY_S, self._follow))
+        if self._polling is None:
+            self._polling = asyncio.ensure_future(every(POLL_EVERY_S, self._poll))
 
     async def close(self) -> None:
         """Unload everything."""
-        await cancel_and_wait(self._following)
+        await cancel_and_wait(self._polling)
         while self.batchers:
             await self.batchers.popitem()[1].close()
 
@@ -128,7 +128,7 @@ class Predictor:
         failed_s, failure = self._failures.get(number, (0.0, None))
         if failure is not None and time.monotonic() - failed_s < RETRY_AFTER_S:
             raise failure.with_traceback(None)
-        version = await asyncio.to_thread(self._catalogue.version, self.name, number)
+        version = await asyncio.to_thread(self._catalog.version, self.name, number)
         try:
             replica = await self._start(version)
         except VgdError as error:
@@ -138,7 +138,7 @@ class Predictor:
             raise BusyError(f"There is no capacity to load version {number} of {self.name}.")
         self.batchers[number] = Batcher(version, replica, self._start, self._capacity)
 
-    async def _follow(self) -> None:
+    async def _poll(self) -> None:
         try:
             await self.refresh()
         except VgdError as error:

@@ -15,8 +15,8 @@ from vgd_kernel.model.errors import RequestError
 from vgd_kernel.system.http import read_limited
 from vgd_kernel.system.retry import backoff_s
 
-ANSWER_LIMIT_S = 60.0
-MOST_ANSWER_BYTES = 256 * 2**20
+TIMEOUT_S = 60.0
+MAX_RESPONSE_BYTES = 256 * 2**20
 RETRIES = 2
 """For a service that is busy or restarting; a prediction changes nothing."""
 
@@ -63,17 +63,17 @@ class RemoteModel:
     async def _post(self, body: bytes) -> tuple[int, bytes]:
         """Return status and body; status 0 and the reason when there was no connection."""
         if self._session is None:
-            self._session = aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(ANSWER_LIMIT_S))
+            self._session = aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(TIMEOUT_S))
         try:
             async with self._session.post(
                 self._url, data=body, headers=self._headers, allow_redirects=False
             ) as response:
                 too_large = RequestError(f"The response from {self._url} is larger than 256 MiB.")
                 chunks = response.content.iter_any()
-                return response.status, await read_limited(chunks, MOST_ANSWER_BYTES, too_large)
+                return response.status, await read_limited(chunks, MAX_RESPONSE_BYTES, too_large)
         except TimeoutError:
             raise RequestError(
-                f"{self._url} did not respond within {ANSWER_LIMIT_S:g} s.", code="ETIMEDOUT"
+                f"{self._url} did not respond within {TIMEOUT_S:g} s.", code="ETIMEDOUT"
             ) from None
         except (aiohttp.ClientError, ValueError) as error:
             return 0, brief(error).encode()

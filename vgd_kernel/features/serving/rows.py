@@ -15,7 +15,7 @@ Outputs = dict[str, list[Any]]
 
 Model = Callable[[Rows], Outputs]
 
-MOST_DEPTH = 16
+MAX_DEPTH = 16
 """Maximum nesting of lists and objects; a batch of videos has five levels."""
 
 _SCALARS = frozenset({int, float, str, bool, type(None)})
@@ -29,10 +29,8 @@ def plain(value: Any, depth: int = 0) -> Any:
     """
     if type(value) in _SCALARS:
         return value
-    if depth > MOST_DEPTH:
-        raise TooLargeError(
-            f"The data is nested more than {MOST_DEPTH} levels deep; expected rows."
-        )
+    if depth > MAX_DEPTH:
+        raise TooLargeError(f"The data is nested more than {MAX_DEPTH} levels deep; expected rows.")
     if isinstance(value, list | tuple):
         if _SCALARS.issuperset(map(type, value)):
             return list(value)

@@ -22,7 +22,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type
 
-PIECE_BYTES = 256 * 1024
+CHUNK_BYTES = 256 * 1024
 """Small enough for a request's 30 s on a link of 128 kbit/s."""
 
 
@@ -52,7 +52,7 @@ class Shipment(msgspec.Struct, frozen=True):
         raise UnknownModelError(f"Version {number} of {name} was not sent to this worker.")
 
 
-class _Piece(msgspec.Struct):
+class _Chunk(msgspec.Struct):
     sha256: Digest
     size_bytes: int
     offset: int = 0
@@ -84,20 +84,20 @@ def receive(registry: Registry, request: Mapping[str, Any]) -> int:
     Raises:
         FlowError: The complete file does not match its hash.
     """
-    piece = msgspec.convert(request, _Piece)
-    file = registry.file(piece.sha256)
+    chunk = msgspec.convert(request, _Chunk)
+    file = registry.file(chunk.sha256)
     if file.is_file():
-        return piece.size_bytes
+        return chunk.size_bytes
     part = file.with_suffix(".part")
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     with part.open("ab") as opened:
-        if opened.tell() == piece.offset:  # otherwise the server resumes at the returned size
-            opened.write(piece.data)
+        if opened.tell() == chunk.offset:  # otherwise the server resumes at the returned size
+            opened.write(chunk.data)
         size_bytes = opened.tell()
-    if size_bytes >= piece.size_bytes:
+    if size_bytes >= chunk.size_bytes:
         content = part.read_bytes()
         part.unlink()
-        if hashlib.sha256(content).hexdigest() != piece.sha256:
+        if hashlib.sha256(content).hexdigest() != chunk.sha256:
             raise FlowError("A model file was corrupted in transit. Restart the deployment.")
         registry.store(content)
     return size_bytes
@@ -117,5 +117,5 @@ async def _send(registry: Registry, worker: Worker, version: Version) -> None:
     offset, content = await worker.request("model", **file), b""
     while offset < version.size_bytes:
         content = content or await asyncio.to_thread(registry.read, version)
-        data = base64.b64encode(content[offset : offset + PIECE_BYTES]).decode()
+        data = base64.b64encode(content[offset : offset + CHUNK_BYTES]).decode()
         offset = await worker.request("model", **file, offset=offset, data=data)

@@ -9,9 +9,8 @@ import numpy as np
 import skops.io
 
 from vgd_kernel.features.serving.errors import DataError, brief
+from vgd_kernel.features.serving.open_inference import datatype_of
 from vgd_kernel.features.serving.rows import Outputs, Rows, features_of, in_groups
-from vgd_kernel.features.serving.sklearn_trust import DATA_TYPES
-from vgd_kernel.features.serving.tensors import datatype_of
 from vgd_kernel.features.serving.versions import Signature, Tensor
 from vgd_kernel.model.errors import FlowError
 
@@ -176,3 +175,27 @@ def saved(estimator: Any) -> tuple[bytes, tuple[str, ...]]:
     except Exception as error:  # noqa: BLE001 - whatever a part of it raises
         raise FlowError(f"skops cannot save the estimator: {brief(error)}.") from None
     return content, tuple(sorted(set(skops.io.get_untrusted_types(data=content)) - DATA_TYPES))
+
+
+# Common scikit-learn types that need no ``--trust``, although skops does not list them.
+#
+# They describe data, hold settings or compute on arrays through NumPy. Trees (``Tree``,
+# ``TreePredictor``, ``KDTree``) are not among them: compiled code follows their indices unchecked.
+
+_NAMES = {
+    "numpy": "dtype floating integer number",
+    "sklearn.calibration": "_CalibratedClassifier _SigmoidCalibration",
+    "sklearn.compose._column_transformer": "make_column_selector",
+    "sklearn.feature_selection._univariate_selection": "chi2 f_classif f_regression",
+    "sklearn.metrics._classification": "accuracy_score f1_score precision_score recall_score",
+    "sklearn.metrics._ranking": "roc_auc_score",
+    "sklearn.metrics._regression": "mean_absolute_error mean_squared_error r2_score",
+    "sklearn.metrics._scorer": "_PassthroughScorer _Scorer",
+    "sklearn.model_selection._split": "KFold StratifiedKFold TimeSeriesSplit",
+    "sklearn.neural_network._stochastic_optimizers": "AdamOptimizer SGDOptimizer",
+    "sklearn.utils._metadata_requests": "MetadataRequest MethodMetadataRequest",
+}
+
+DATA_TYPES = frozenset(
+    f"{module}.{name}" for module, names in _NAMES.items() for name in names.split()
+)

@@ -113,7 +113,7 @@ def _versions(registry: Registry, arguments: argparse.Namespace) -> list[Version
     """Run a registry subcommand; return the versions to print."""
     name, source = arguments.name, getattr(arguments, "source", "")
     if arguments.verb == "add":
-        from vgd_kernel.features.serving.adding import add_source
+        from vgd_kernel.features.serving.registration import add_source
 
         features = [each.strip() for each in arguments.features.split(",") if each.strip()]
         metrics: dict[str, Any] = read_pairs(arguments.metric)
@@ -164,7 +164,7 @@ def _row(registry: Registry, version: Version) -> dict[str, Any]:
 
 
 def _serve(registry: Registry, settings: Settings, arguments: argparse.Namespace) -> None:
-    from vgd_kernel.features.serving.starting import scheduler_of, start_service
+    from vgd_kernel.features.serving.launcher import scheduler_of, start_service
 
     def scheduler() -> str:
         from vgd_kernel.services.client import Client

@@ -13,7 +13,7 @@ from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.versions import Kind, Recipe, Signature, Version, check_name
 from vgd_kernel.model.errors import FlowError
 
-MOST_FILE_BYTES = 2 * 2**30
+MAX_FILE_BYTES = 2 * 2**30
 """A model is read into memory entirely; this is also ONNX's file size limit."""
 
 PICKLE_ADVICE = (
@@ -59,7 +59,7 @@ def read_file(path: Path) -> bytes:
         FlowError: It cannot be read, or is too large.
     """
     try:
-        if (size := path.stat().st_size) > MOST_FILE_BYTES:
+        if (size := path.stat().st_size) > MAX_FILE_BYTES:
             raise FlowError(f"{path} is {size / 2**30:.1f} GiB; the limit is 2 GiB.")
         return path.read_bytes()
     except OSError as error:
