@@ -9,8 +9,9 @@ import secrets
 import sqlite3
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, Concatenate, TypeVar
+from typing import Any, Concatenate, TypeVar
 
 from vgd_kernel.features.ai.attachments import Attachment
 from vgd_kernel.features.ai.nodes._chat_case import StepRecorder
@@ -36,10 +37,6 @@ from vgd_kernel.model.services import Workplace, Workplaces
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.model.witness import witnessing
 
-if TYPE_CHECKING:
-    from vgd_kernel.features.ai.nodes.chat_in import ChatIn
-
-
 ResultT = TypeVar("ResultT")
 
 INTERRUPTED = "The flow was stopped before it responded."
@@ -49,6 +46,25 @@ AFTER_ERROR_S = 10.0
 """How long a catch node has to find another answer after a model failed."""
 
 ELSEWHERE = "(outside this chat)"
+
+
+@dataclass(frozen=True, slots=True)
+class ChatSettings:
+    """The settings of a *chat in* node; see its fields."""
+
+    name: str
+    greeting: str
+    page: str
+    api: str
+    api_per_minute: int
+    stream: bool
+    images: bool
+    visitors_details: bool
+    visitors_answer: bool
+    most_characters: int
+    timeout_s: float
+    file: str
+    documents: str
 
 
 class StoreError(FlowError):
@@ -64,7 +80,7 @@ class Conversations:
         url: The chat page's URL; empty when there is none.
     """
 
-    def __init__(self, ctx: Context, config: ChatIn) -> None:
+    def __init__(self, ctx: Context, config: ChatSettings) -> None:
         """No file is opened until the first message."""
         self.ctx = ctx
         self.config = config

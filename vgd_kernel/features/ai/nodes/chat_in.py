@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import fields
 from typing import TYPE_CHECKING, ClassVar, Literal
 
 from pydantic import Field
@@ -118,9 +119,10 @@ class ChatIn(NodeWithCredentials):
             WRITE_OPERATIONS,
             ChatBackend,
         )
-        from vgd_kernel.features.ai.nodes._chat_conversations import Conversations
+        from vgd_kernel.features.ai.nodes._chat_conversations import ChatSettings, Conversations
 
-        chat = Conversations(ctx, self)
+        values = {field.name: getattr(self, field.name) for field in fields(ChatSettings)}
+        chat = Conversations(ctx, ChatSettings(**values))
         ctx.share(chat)
         backend = ChatBackend(chat)
         for name in (*READ_OPERATIONS, *OWNER_OPERATIONS, *WRITE_OPERATIONS):
