@@ -56,7 +56,7 @@ class Graphs(Protocol):
 
 
 def is_drawn(entry: Mapping[str, Any]) -> bool:
-    """Tell whether an entry is a ``langgraph`` node whose graph is drawn, not written in Python."""
+    """Check if an entry is a ``langgraph`` node whose graph is drawn, not written in Python."""
     return has_type(entry, GRAPH_TYPE) and source_of(entry) == "drawn"
 
 

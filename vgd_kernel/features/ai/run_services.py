@@ -2,18 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from vgd_kernel.features.ai.chat_models import ChatModels
 from vgd_kernel.features.ai.graph_model import Graphs
 from vgd_kernel.features.ai.graphs import LangGraphs
 from vgd_kernel.services.late import Late
-from vgd_kernel.settings import (
-    Settings,
-)
-
-if TYPE_CHECKING:
-    pass
+from vgd_kernel.settings import Settings
 
 
 def services(settings: Settings) -> dict[type, object]:

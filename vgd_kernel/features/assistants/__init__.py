@@ -3,7 +3,7 @@
 Both edit a `draft`, a copy of the flow that is checked but never started. Only a person's
 acceptance merges it into the flow. All that a model reads about a draft passes `privacy`.
 
-- `flow_tools`: the tools that both have. `catalog`: the node types in a prompt.
+- `flow_tools`: the tools that both have. `prompts`: the Assistant's prompts.
 - `conversation`: runs an *agent* node with these tools, and has it repair what the check finds.
 - `observations`: the columns, types and errors of nodes.
 - `tools`: the MCP server. Each tool calls the REST API with the user's token and permissions.

@@ -16,7 +16,7 @@ CanvasId = Annotated[
 
 
 class Workspace(Protocol):
-    """What the tools work on."""
+    """The backend of the tools: a server's client or a draft."""
 
     def palette(self) -> list[dict[str, Any]]:
         """Return the node types."""

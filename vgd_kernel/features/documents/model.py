@@ -245,7 +245,7 @@ class DocumentReader(Protocol):
         """Return what is at or below a path; the patterns are relative to `root`."""
 
     def includes(self, relative: Path, patterns: Sequence[str]) -> bool:
-        """Tell whether `files` would list a file at this place below its folder."""
+        """Return whether `files` would list a file at this place below its folder."""
 
     def read(
         self,

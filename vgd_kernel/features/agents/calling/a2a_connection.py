@@ -128,7 +128,7 @@ class A2aConnection:
                 "leave it empty."
             )
             raise CallFailedError(text, "EADDRESS")
-        view = call.notes.setdefault("view", TaskView(id, said=call.options.get("said", 0)))
+        view = call.notes.setdefault("view", TaskView(id, streamed=call.options.get("said", 0)))
         with exchange(call.trace) as wire:
             try:
                 if operation == "cancel":

@@ -22,13 +22,13 @@ class TaskView:
             a while, and it must not be mistaken for their next question.
     """
 
-    def __init__(self, id: str = "", *, said: int = 0) -> None:
-        """Start with the ID, if known; ``said`` counts the characters already streamed."""
+    def __init__(self, id: str = "", *, streamed: int = 0) -> None:
+        """Start with the ID, if known; ``streamed`` counts the characters already streamed."""
         self.task = Task(id=id)
         self.message: Message | None = None
         self.size_bytes = 0
         self.answered: TaskStatus | None = None
-        self._streamed = said
+        self._streamed = streamed
 
     @property
     def state(self) -> str:

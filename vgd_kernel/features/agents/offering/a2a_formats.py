@@ -1,4 +1,4 @@
-"""Converts A2A messages to tool calls, and responses to A2A parts."""
+"""Converts between A2A's wire formats (1.0 and 0.3) and a flow's calls and responses."""
 
 from __future__ import annotations
 

@@ -51,7 +51,7 @@ class Handler(RequestHandler):
     async def on_message_send(self, params: Any, context: ServerCallContext) -> Any:
         """Start or answer a task; by default, wait until it finishes or needs input."""
         is_immediate = params.configuration.return_immediately
-        async with self._sending(params, context, is_told=is_immediate) as (job, queue, _):
+        async with self._sending(params, context, returns_task=is_immediate) as (job, queue, _):
             if not is_immediate:
                 async for _ in self._tasks.events(job, queue, RESTS):
                     pass
@@ -71,14 +71,14 @@ class Handler(RequestHandler):
         self, params: Any, context: ServerCallContext
     ) -> AsyncGenerator[Any]:
         """Start or answer a task; stream its events until it finishes or needs input."""
-        async with self._sending(params, context, is_told=True) as (job, queue, before):
+        async with self._sending(params, context, returns_task=True) as (job, queue, before):
             yield apply_history_length(before, params.configuration)
             async for event in self._tasks.events(job, queue, RESTS):
                 yield event
 
     @contextlib.asynccontextmanager
     async def _sending(
-        self, params: Any, context: ServerCallContext, *, is_told: bool
+        self, params: Any, context: ServerCallContext, *, returns_task: bool
     ) -> AsyncGenerator[tuple[TaskEntry, Any, types.Task]]:
         """Send a message to the flow; yield the job, its event queue and the prior task."""
         validate_history_length(params.configuration)
@@ -113,7 +113,7 @@ class Handler(RequestHandler):
             else:
                 tasks.set_status(job, TaskState.TASK_STATE_WORKING)
                 calls.send(call, skill)
-            if is_told or push.url:
+            if returns_task or push.url:
                 await tasks.persist(job)
             yield job, queue, before
         finally:

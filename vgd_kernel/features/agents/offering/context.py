@@ -13,7 +13,7 @@ from vgd_kernel.model.context import Context
 CARD = "/.well-known/agent-card.json"
 
 CALLER, BASE = "vgd.caller", "vgd.base"
-"""ASGI scope keys of an accepted request: its `Caller`, and the offer's URL for that caller."""
+"""ASGI scope keys of an accepted request: its `CallerIdentity`, and the offer's base URL."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,7 +31,7 @@ _MODULES = {"mcp": "mcp_server", "a2a": "a2a_app", "http": "http_api"}
 """Each has ``serving(offering)``, which yields an ASGI application."""
 
 _PATHS = {"mcp": "/mcp", "a2a": CARD, "http": "/openapi.json"}
-"""Where a client of each protocol begins."""
+"""The entry path of each protocol."""
 
 _BY_SEGMENT = {"mcp": "mcp", "a2a": "a2a", ".well-known": "a2a"} | dict.fromkeys(
     ("openapi.json", "tools", "calls"), "http"

@@ -268,7 +268,7 @@ def merge(base: Any, earlier: Any, later: Any) -> Any:
 
 
 def _same(one: Any, other: Any) -> bool:
-    """Tell whether a value is unchanged: a clone of it counts, as do arrays, tables and NaN."""
+    """Return whether a value is unchanged: a clone of it counts, as do arrays, tables and NaN."""
     if one is other or type(one) is not type(other):
         return one is other
     if isinstance(one, dict):

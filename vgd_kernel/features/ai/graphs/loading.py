@@ -106,8 +106,4 @@ class Loader:
 
 
 def _import_langgraph() -> None:
-    from vgd_kernel.features.ai.graphs import (
-        program,
-        saver,
-        written,  # noqa: F401 - takes a second
-    )
+    from vgd_kernel.features.ai.graphs import program, saver, written  # noqa: F401 - takes a second

@@ -216,7 +216,7 @@ class WrittenProgram:
 
 
 def _calls_interrupt(graph: Pregel[Any, Any, Any, Any]) -> bool:
-    """Tell whether the function of a node, or of a tool of one, names ``interrupt``."""
+    """Return whether the function of a node, or of a tool of one, names ``interrupt``."""
     for node in graph.nodes.values():
         tools = getattr(node.bound, "tools_by_name", {}).values()
         for runnable in (node.bound, *tools):

@@ -89,7 +89,7 @@ class ChatStore:
         return self._turns("t.id = :id", visitor=visitor, id=id)
 
     def has_untrusted(self, visitor: str) -> bool:
-        """Tell whether any answer to a visitor rests on retrieved text."""
+        """Return whether any answer to a visitor rests on retrieved text."""
         return bool(self._turns("json_extract(record, '$.is_untrusted')", visitor=visitor))
 
     def rated(self) -> list[ChatTurn]:

@@ -358,7 +358,7 @@ class CompletionsApi:
         return True
 
     def _has_model(self) -> bool:
-        """Tell whether the wires lead to a node that applies a message's model parameters."""
+        """Return whether the wires lead to a node that applies a message's model parameters."""
         return any(
             builtin_type(config) in _WRITERS and getattr(config, "model", "")
             for _, config in self._downstream()

@@ -272,7 +272,7 @@ def _literal(default: ast.expr) -> ast.expr:
 
 
 def _is_type(annotation: ast.expr | None) -> bool:
-    """Tell whether it is made of plain types; a text would be evaluated, but in ``Literal``."""
+    """Return whether it is made of plain types; a text would be evaluated, but in ``Literal``."""
     match annotation:
         case ast.Name(name):
             return name in _TYPES

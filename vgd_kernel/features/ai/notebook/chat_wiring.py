@@ -1,4 +1,4 @@
-"""`Flow.chat`: finds the way into a flow, or draws it. Its twin is `model/chat/ends.ts`."""
+"""Finds or adds the *chat in* and *chat out* nodes for `Flow.chat`, like `model/chat/ends.ts`."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ from vgd_kernel.notebook.needed_code import NeededCode
 
 
 def is_graph(value: object) -> bool:
-    """Tell whether something is a StateGraph or a compiled graph; LangGraph is not imported."""
+    """Return whether something is a StateGraph or a compiled graph; LangGraph is not imported."""
     return any(
         cls.__module__.startswith("langgraph.") and cls.__name__ in ("Pregel", "StateGraph")
         for cls in type(value).__mro__
@@ -100,7 +100,7 @@ def _statements(namespace: Mapping[str, Any]) -> Iterator[tuple[ast.stmt, str]]:
 
 
 def _is_literal(value: object) -> bool:
-    """Tell whether a value is plain; asked of every name of a notebook, so only of simple ones."""
+    """Check if a value is plain; asked of every name of a notebook, so only of simple ones."""
     if not isinstance(value, (str, bytes, int, float, list, tuple, dict, set, type(None))):
         return False
     try:

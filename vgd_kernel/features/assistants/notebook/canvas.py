@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
 
 View = Mapping[str, Any]
-"""What a canvas shows: ``flow``, ``proposed``, ``selection``, ``tab``, ``errors``, ``samples``."""
+"""The canvas state: ``flow``, ``proposed``, ``selection``, ``tab``, ``errors``, ``samples``."""
 
 _POLL_S = 1.0
 _MAX_REQUESTS = 8

@@ -82,7 +82,7 @@ class Memory:
 
 
 def refers_back(question: str) -> bool:
-    """Tell whether a question is short, has a pronoun, and names nothing itself.
+    """Return whether a question is short, has a pronoun, and names nothing itself.
 
     >>> refers_back("How much does it weigh?"), refers_back("What is the Finch, and is it quiet?")
     (True, False)
@@ -104,7 +104,7 @@ def refers_back(question: str) -> bool:
 
 
 def continues(question: str) -> bool:
-    """Tell whether a question is a short addition to the one before, without a name of its own.
+    """Return whether a question is a short addition to the one before, without a name of its own.
 
     >>> continues("And the warranty?"), continues("And the Finch?")
     (True, False)

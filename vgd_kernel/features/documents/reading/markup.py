@@ -1,4 +1,4 @@
-"""Reads plain text, Markdown, reStructuredText and notebooks into sections by heading."""
+"""Reads text formats: plain text, Markdown, reStructuredText, notebooks and JSON."""
 
 from __future__ import annotations
 

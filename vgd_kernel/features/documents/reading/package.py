@@ -305,7 +305,7 @@ _NOT_RUNS = frozenset({
 
 
 def _is_filler(part: str, paragraph: Any, text: str) -> bool:
-    """Tell whether a paragraph is a marker, a page number, or a prompt of a template."""
+    """Return whether a paragraph is a marker, a page number, or a prompt of a template."""
     if SLIDE in text or re.fullmatch(r"(Page|Seite)\W*(\d+( \w+ \d+)?)?", text):
         return True
     is_template = re.match(r"ppt/slide(Master|Layout)|styles", part)

@@ -64,7 +64,7 @@ END;
 CREATE TRIGGER vgd_changed BEFORE UPDATE ON vgd_chunks BEGIN
     SELECT RAISE(ABORT, 'chunks cannot be updated; delete the row and insert a new one');
 END;
-"""  # noqa: S608 - only constants are filled in
+"""
 
 
 def connect(path: Path | str) -> apsw.Connection:
@@ -79,7 +79,7 @@ def connect(path: Path | str) -> apsw.Connection:
 
 
 def has_tables(connection: apsw.Connection) -> bool:
-    """Tell whether a database has the tables of a store."""
+    """Return whether a database has the tables of a store."""
     return bool(connection.execute("SELECT 1 FROM sqlite_schema WHERE name = 'vgd_format'").get)
 
 

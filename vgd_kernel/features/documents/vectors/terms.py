@@ -87,5 +87,5 @@ def terms_of(question: str) -> list[str]:
 
 
 def is_english(question: str) -> bool:
-    """Tell whether a question has a function word that is specific to English."""
+    """Return whether a question has a function word that is specific to English."""
     return not _ONLY_ENGLISH.isdisjoint(question.lower().split())
