@@ -9,7 +9,6 @@ await run.stop()
 
 from vgd_kernel.engine.clock import Clock
 from vgd_kernel.engine.counters import NodeCounters
-from vgd_kernel.engine.deployer import PlannedDeployment
 from vgd_kernel.engine.deployment import Deployed
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.metrics import NodeMetrics, PortMetrics
@@ -21,7 +20,6 @@ __all__ = (
     "Deployed",
     "NodeCounters",
     "NodeMetrics",
-    "PlannedDeployment",
     "PortMetrics",
     "Run",
     "RunOptions",

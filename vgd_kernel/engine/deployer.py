@@ -7,7 +7,6 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 
 from vgd_kernel.engine.collector import without_collector
-from vgd_kernel.engine.compile import Plan
 from vgd_kernel.engine.deployment import Change, Deployed, deploy, plan_change, with_known
 from vgd_kernel.engine.differences import DeployKind, differences
 from vgd_kernel.engine.references import Entries, References
@@ -22,16 +21,14 @@ from vgd_kernel.model.registry import Registry
 
 @dataclass(frozen=True, slots=True)
 class PlannedDeployment:
-    """A deployment that is ready to apply, as long as the run's plan has not changed.
+    """A deployment that is planned and ready to apply.
 
     Attributes:
-        before: The run's plan when this was computed.
         entries: The new document's entries, by ID.
         references: The new document's references.
         change: The change to apply.
     """
 
-    before: Plan
     entries: Entries
     references: References
     change: Change
@@ -64,7 +61,7 @@ class Deployer:
         self._scheduler = scheduler
 
     def plan(self, document: FlowDocument, kind: DeployKind, *, strict: bool) -> PlannedDeployment:
-        """Return what a deployment would do; see `vgd_kernel.engine.run.Run.plan`."""
+        """Return what a deployment would do, without changing the run."""
         document = with_known(document, self._entries)
         entries, before = document.by_id(), self._world.plan
         references = self._references or References(self._entries)
@@ -81,7 +78,7 @@ class Deployer:
             change = self._with_moved(change)
             if strict:
                 refuse(change.plan.problems, strict=True)
-        return PlannedDeployment(before, entries, references, change)
+        return PlannedDeployment(entries, references, change)
 
     def _with_moved(self, change: Change) -> Change:
         """Also restart the nodes that move between Python and Node-RED."""

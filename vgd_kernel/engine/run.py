@@ -27,7 +27,7 @@ from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.engine.counters import NodeCounters
 from vgd_kernel.engine.custody import Custody
 from vgd_kernel.engine.debugger import Debugger
-from vgd_kernel.engine.deployer import Deployer, PlannedDeployment
+from vgd_kernel.engine.deployer import Deployer
 from vgd_kernel.engine.deployment import Deployed
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.folder import RunFolder
@@ -253,24 +253,8 @@ class Run:
             missing = self._world.reports.readiness.missing_modules
             missing.predict(nodes, (folder.path, *folder.former), self._starter.installation)
 
-    def plan(
-        self, document: FlowDocument, kind: DeployKind = "full", *, strict: bool | None = None
-    ) -> PlannedDeployment:
-        """Return what `deploy` would do with the same arguments; nothing is changed.
-
-        Raises:
-            FlowInvalidError: Strict, and there is an error.
-        """
-        strict = self.options.strict if strict is None else strict
-        return self._deployer.plan(document, kind, strict=strict)
-
     async def deploy(
-        self,
-        document: FlowDocument,
-        kind: DeployKind = "full",
-        *,
-        strict: bool | None = None,
-        planned: PlannedDeployment | None = None,
+        self, document: FlowDocument, kind: DeployKind = "full", *, strict: bool | None = None
     ) -> Deployed:
         """Switch to another document, restarting only the affected nodes.
 
@@ -281,7 +265,6 @@ class Run:
             kind: ``full`` restarts every node, ``flows`` the changed nodes and all that are wired
                 to them, ``nodes`` only the changed nodes.
             strict: Reject a document with an error; defaults to the run's option.
-            planned: The result of `plan` for the same arguments, if that was called.
 
         Raises:
             FlowInvalidError: In strict mode, the document has an error; nothing was changed.
@@ -290,15 +273,15 @@ class Run:
         async with self._deployer.lock:
             if self._stopping:
                 raise PlatformError("The run has stopped. Start the flow again.")
-            if planned is None or planned.before is not self._world.plan:
-                planned = self.plan(document, kind, strict=strict)
+            strict = self.options.strict if strict is None else strict
+            planned = self._deployer.plan(document, kind, strict=strict)
             before = self._starter.installation
             # a patched plan has the same config nodes
             if before or planned.change.plan.environment is not self._world.plan.environment:
                 note = partial(self._world.reports.log, None, "info")
                 own = await open_installation(planned.entries.values(), self.options.services, note)
                 if own != before:
-                    planned = self.plan(document, "full", strict=False)
+                    planned = self._deployer.plan(document, "full", strict=False)
                 self._starter.use(own)
             self._folder.take(planned.change.plan, self._starter.installation)
             deployed = await self._folder.stepping(self._deployer.deploy(planned))

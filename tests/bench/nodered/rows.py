@@ -107,7 +107,7 @@ GOALS = (
     _goal("MQTT, QoS 0 and 1", r"mqtt-q[01](-fn)?", 1),
     _goal("deploy of 100, 1,000, 5,000 tabs", r"tabs-\d+-(function|template)-deploy", 3),
     _goal("memory of a tab", r"tabs-\d+-(function|template)-memory", 5),
-    _goal("one changed node of 25,000", r"tabs-5000-\w+-one-node", 0, 0.1),
+    _goal("one changed node of 25,000", r"tabs-5000-\w+-one-node", 0, 0.5),
     _goal("start to the first message", r"start", 1),
 )
 """The table of goals. Python function bodies have a column of their own."""

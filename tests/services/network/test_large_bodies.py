@@ -1,12 +1,9 @@
-"""Large bodies, which are read straight to where they stay."""
+"""Request bodies of several megabytes."""
 
 import asyncio
 import hashlib
 
 import pytest
-
-from vgd_kernel.services.network.http_protocol import FlowHttpProtocol
-from vgd_kernel.services.network.large_bodies import LARGEST_BYTES, SMALLEST_BYTES, length_of
 
 pytestmark = pytest.mark.asyncio
 
@@ -23,21 +20,7 @@ def answer_digest(request, response):
     response.answer(200, [], digest(request["body"]))
 
 
-@pytest.fixture
-def short_ways(monkeypatch):
-    """Return a list that gets an entry for each part of a body that came in the short way."""
-    seen = []
-    go_on = FlowHttpProtocol._go_on
-
-    def counted(self, part, body):
-        seen.append(len(part))
-        go_on(self, part, body)
-
-    monkeypatch.setattr(FlowHttpProtocol, "_go_on", counted)
-    return seen
-
-
-async def test_a_large_body_arrives_whole_and_what_follows_is_answered(serving, short_ways):
+async def test_a_large_body_arrives_whole_and_what_follows_is_answered(serving):
     client = await serving(answer_digest, "post")
     for _ in range(2):
         client.ask("POST /x HTTP/1.1", PLAIN, LENGTH)
@@ -46,7 +29,6 @@ async def test_a_large_body_arrives_whole_and_what_follows_is_answered(serving, 
         client.writer.write(b"hi")
         assert (await client.answer())[2] == digest(BODY)
         assert (await client.answer())[2] == digest(b"hi")
-    assert short_ways
 
 
 async def test_a_body_that_comes_slowly_or_in_chunks_arrives_too(serving):
@@ -83,17 +65,3 @@ async def test_a_large_body_that_nobody_wants_is_passed_over(serving):
     client.ask("POST /x HTTP/1.1", PLAIN, "Content-Length: 2")
     client.writer.write(b"hi")
     assert (await client.answer())[2] == digest(b"hi")
-
-
-@pytest.mark.parametrize(
-    ("value", "length"),
-    [
-        (b"%d" % SMALLEST_BYTES, SMALLEST_BYTES),
-        (b"%d" % (SMALLEST_BYTES - 1), 0),
-        (b"%d" % (LARGEST_BYTES + 1), 0),
-        (b"many", 0),
-    ],
-)
-async def test_only_large_bodies_of_known_length_are_read_so(value, length):
-    assert length_of([(b"host", b"x"), (b"content-length", value)]) == length
-    assert length_of([]) == 0

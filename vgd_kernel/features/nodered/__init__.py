@@ -18,5 +18,5 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     requires=("community", "servers", "tables"),
-    exports=("admin.debug", "admin.encoding", "admin.inject", "runtime.entry_texts"),
+    exports=("admin.debug", "admin.encoding", "admin.inject", "runtime.entries"),
 )

@@ -33,7 +33,6 @@ from vgd_kernel.model.network import Body, HttpResponse
 from vgd_kernel.model.streamed_body import StreamedBody
 from vgd_kernel.services.network.answers import Answer, date_header, send_answer
 from vgd_kernel.services.network.asgi import Routes
-from vgd_kernel.services.network.large_bodies import LargeBody, length_of
 from vgd_kernel.services.network.layers import TRANSPORT
 from vgd_kernel.services.network.requests import without_jupyter_cookies
 
@@ -52,9 +51,6 @@ _TOO_LARGE = b"431 Request Header Fields Too Large"
 _PER_HEADER = 4
 """Bytes of a header line besides name and value."""
 
-FIRST_BYTES = 4096
-"""When less of a body comes at first, it is short, or the network is slower than any reading."""
-
 _NAME = re.compile(r"[!#$%&'*+\-.^_`|~0-9A-Za-z]+")
 _VALUE = re.compile(r"[^\x00-\x08\x0a-\x1f\x7f]*")
 _UNUSUAL = frozenset({"connection", "transfer-encoding"})
@@ -62,12 +58,12 @@ _BODILESS = frozenset({204, 304})
 
 
 _METHODS = (
-    "_start_asgi_task", "connection_lost", "data_received", "on_body", "on_headers_complete",
+    "_start_asgi_task", "connection_lost", "data_received", "on_headers_complete",
     "on_message_begin", "on_message_complete", "on_response_complete", "send_400_response",
 )  # fmt: skip
-_STATE = ("cycle", "flow", "headers", "loop", "pipeline", "transport")
+_STATE = ("cycle", "flow", "headers", "loop", "transport")
 _CYCLE_STATE = (
-    "body", "disconnected", "keep_alive", "message_event", "on_response", "response_complete",
+    "disconnected", "keep_alive", "message_event", "on_response", "response_complete",
     "response_started", "scope", "transport", "default_headers",
 )  # fmt: skip
 
@@ -134,8 +130,6 @@ class FlowHttpProtocol(HttpToolsProtocol):
         self._routes = routes
         self._exchange: _Exchange | None = None
         self._goes_on = False
-        self._with_body: Any = None  # the last cycle that has one
-        self._large: Any = None  # the last one whose body comes in the short way
         self._in_head = True
         self._in_body = False
         self._is_new = False
@@ -199,29 +193,6 @@ class FlowHttpProtocol(HttpToolsProtocol):
         if self.cycle is None or self.cycle.response_complete or not self.cycle.response_started:
             self.transport.write(b"HTTP/1.1 %b\r\nConnection: close\r\n\r\n" % status)
         self.transport.close()
-
-    def on_body(self, body: bytes) -> None:
-        """Take a part of a body, and the rest of a large one in the short way."""
-        cycle, is_first = self.cycle, self.cycle is not self._with_body
-        if cycle is self._large:
-            return  # it is in its place; the parser only counts
-        self._with_body = cycle
-        super().on_body(body)
-        if is_first and len(body) >= FIRST_BYTES and not self.pipeline and cycle.body:
-            length = length_of(self.headers)
-            if length > len(body):
-                self._large = cycle
-                cycle.body = bytearray()
-                cycle.message_event.clear()
-                self.flow.resume_reading()
-                self.transport.set_protocol(LargeBody(length, body, self, self._go_on, cycle))
-
-    def _go_on(self, part: memoryview, body: bytes | None) -> None:
-        """Let the parser count a part of a large body; take this when it is whole."""
-        if body is not None:
-            self.transport.set_protocol(self)
-            self.cycle.body = body  # type: ignore[assignment]  # bytes: no copy
-        self.data_received(part)  # type: ignore[arg-type]  # it takes any buffer
 
     def _start_asgi_task(self, cycle: Any, app: Any) -> None:
         # a request that has waited for the last answer gets a task: else thousands that came in

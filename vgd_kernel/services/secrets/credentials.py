@@ -23,9 +23,6 @@ from vgd_kernel.services.secrets.intake import VALUE, Intake, marked, unmarked
 
 KEPT = UNCHANGED
 
-Change = tuple[int, Entry, Entry]
-"""The place of an entry, the old one and the new one."""
-
 _GLOBAL = "global-config"
 
 _LITERAL = "$secret"
@@ -112,22 +109,6 @@ class CredentialSet:
             replace_references(entry, look_up) if entry["id"] in self.referring else entry
             for entry in entries
         ]
-
-    def take_changed(
-        self, entries: list[Entry], changes: list[Change] | None
-    ) -> tuple[list[Entry], list[Change] | None]:
-        """Return entries without credentials, which are kept here, and what changed of them then.
-
-        Args:
-            entries: As they came in; where only some changed these are replaced in the list.
-            changes: From entries without credentials to these; see `few_changes`.
-        """
-        if changes is None:
-            return self.take(entries), None
-        taken = self.take([new for _, _, new in changes], forget=False)
-        for (place, _, _), entry in zip(changes, taken, strict=True):
-            entries[place] = entry
-        return entries, [(place, old, entries[place]) for place, old, _ in changes]
 
     def _update(self, entry: Entry, given: Mapping[str, Any]) -> None:
         old = self.values.get(entry["id"], {})

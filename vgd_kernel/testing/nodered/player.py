@@ -15,7 +15,7 @@ from vgd_kernel.engine import DeployKind, Run, RunOptions, start
 from vgd_kernel.engine.contexts import GLOBAL, Contexts
 from vgd_kernel.features.nodered.admin.debug import switch_node
 from vgd_kernel.features.nodered.admin.inject import press_node
-from vgd_kernel.features.nodered.runtime.entry_texts import accepted
+from vgd_kernel.features.nodered.runtime.entries import accepted
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message, clone

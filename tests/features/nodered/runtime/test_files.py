@@ -3,9 +3,7 @@
 import pytest
 
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles, backup_of
-from vgd_kernel.features.nodered.runtime.long_texts import few_changes
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
-from vgd_kernel.services.json_text import make_pretty, write_json
 
 
 def test_the_names_are_those_of_node_red(tmp_path):
@@ -24,35 +22,6 @@ def test_the_last_version_stays_as_a_backup(tmp_path):
     assert files.read(files.flows) == [2]
     assert files.read(backup_of(files.flows)) == [1]
     assert sorted(file.name for file in tmp_path.iterdir()) == [".flows.json.backup", "flows.json"]
-
-
-def test_flows_are_written_into_the_last_file_unless_somebody_else_wrote_it(tmp_path):
-    files = RuntimeFiles(tmp_path)
-    node = {"type": "debug", "label": "é"}
-    old = [{"id": "a", **node, "wires": [["b"]]}, {"id": "b", **node}, {"id": "c", **node}]
-    new = [old[0], {"id": "b", "type": "debug", "wires": []}, old[2]]
-    changes = few_changes(old, new)
-    made = []
-
-    def replace(before, after, changes):
-        """Tell whether the text was made anew."""
-        seen = len(made)
-
-        def text():
-            made.append(1)
-            return write_json(after)
-
-        files.replace_flows(before, after, changes=changes, text=text, written=lambda: None)
-        assert files.flows.read_bytes() == make_pretty(write_json(after))
-        return len(made) > seen
-
-    assert replace(old, old, [])  # nothing was written yet
-    assert not replace(old, new, changes)
-    assert replace(old, new, changes)  # other flows stand there now
-    assert replace(new, old, None)
-    files.flows.write_text("[]")
-    assert replace(old, new, changes)
-    files.give_back()
 
 
 def test_an_empty_file_is_read_from_its_backup(tmp_path):

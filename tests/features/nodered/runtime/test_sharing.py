@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.features.nodered.runtime.entry_texts import MOST_BYTES, SharedValues
+from vgd_kernel.features.nodered.runtime.entries import MAX_SHARED_BYTES, SharedValues
 
 
 def shared(*entries: Any) -> list[Any]:
@@ -37,7 +37,7 @@ def test_values_that_python_takes_for_equal_stay_what_they_are(one, other):
 
 
 def test_large_values_are_left_alone():
-    large = ["z" * MOST_BYTES]
+    large = ["z" * MAX_SHARED_BYTES]
     a, b = shared(node("a", value=large), node("b", value=list(large)))
     assert a["value"] is large
     assert b["value"] is not large

@@ -5,17 +5,14 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from vgd_kernel.engine.contexts import MEMORY
+from vgd_kernel.features.community.palette.manager import PaletteManager
 from vgd_kernel.features.nodered.admin.access import Access
 from vgd_kernel.features.nodered.admin.comms import Comms
 from vgd_kernel.features.nodered.admin.node_sets import NodeSet, node_sets
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles
-from vgd_kernel.features.nodered.runtime.entry_texts import EntryTexts
-
-if TYPE_CHECKING:
-    from vgd_kernel.features.community.palette.manager import PaletteManager
 
 NODE_RED_VERSION = "5.0.7"
 """Version of Node-RED whose API and nodes these are; tools compare it."""
@@ -33,7 +30,6 @@ class AdminApi:
         admin_root: Path that the API is below.
         node_root: Path that http in nodes are below.
         version: Of VGD.
-        texts: Reads the flows that come in.
         palette: Returns what installs packages into the user directory.
         writing: Held while a file is read, changed and written back.
         scheme: ``https`` if the port has TLS.
@@ -46,7 +42,6 @@ class AdminApi:
     admin_root: str
     node_root: str
     version: str
-    texts: EntryTexts
     palette: Callable[[], PaletteManager]
     writing: asyncio.Lock = field(default_factory=asyncio.Lock)
     scheme: str = "http"

@@ -38,11 +38,7 @@ async def _deploy(api: AdminApi, request: AdminRequest) -> Answer:
     if kind == "reload":
         revision = await api.runtime.reload()
     else:
-        texts = api.texts
-        if version == "v1":
-            given = {"flows": request.data(texts.read)}
-        else:
-            given = request.fields(texts.read_flows)
+        given = {"flows": request.data()} if version == "v1" else request.fields()
         revision = await api.runtime.deploy(
             given.get("flows"),
             kind=_kind(kind),

@@ -6,7 +6,6 @@ import base64
 import hashlib
 import http
 import re
-from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -70,11 +69,8 @@ class AdminRequest:
     body: bytes = b""
     user: User | None = field(default=None)
 
-    def data(self, read: Callable[[bytes, str], Any] = read_json) -> Any:
+    def data(self) -> Any:
         """Return the body's JSON or form; an empty object when there is neither.
-
-        Args:
-            read: Reads a JSON text, whose name in errors it gets too.
 
         Raises:
             RefusedError: It cannot be read.
@@ -88,7 +84,7 @@ class AdminRequest:
         if kind != "application/json":
             return parse_query(self.body.decode("utf-8", "replace"))
         try:
-            found = read(self.body, "the body")
+            found = read_json(self.body, "the body")
         except FlowSyntaxError as error:
             raise RefusedError(str(error)) from None
         if _HALF.search(self.body):
@@ -99,9 +95,9 @@ class AdminRequest:
             )
         return found
 
-    def fields(self, read: Callable[[bytes, str], Any] = read_json) -> dict[str, Any]:
+    def fields(self) -> dict[str, Any]:
         """Return the body's object, an empty one when it contains something else; see `data`."""
-        found = self.data(read)
+        found = self.data()
         return found if isinstance(found, dict) else {}
 
 

@@ -18,7 +18,6 @@ from vgd_kernel.features.nodered.admin.mount import AdminMount
 from vgd_kernel.features.nodered.admin.package_routes import identify
 from vgd_kernel.features.nodered.admin.table import METRICS, ROUTES
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles
-from vgd_kernel.features.nodered.runtime.entry_texts import EntryTexts
 from vgd_kernel.features.nodered.settings import LoginFunctions, ServeSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.hosts import is_loopback
@@ -85,7 +84,6 @@ class ServedRuntime:
             version=version("visualgriddev"),
             palette=palette,
             scheme=server.scheme,
-            texts=EntryTexts(runtime.entry, lambda: runtime.entries),
         )
         self._editor = editor
         self._unmount: Callable[[], None] | None = None

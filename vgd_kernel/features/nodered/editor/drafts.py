@@ -12,7 +12,7 @@ from typing import Any
 from pydantic import BaseModel, ConfigDict
 
 from vgd_kernel.features.nodered.runtime import Runtime
-from vgd_kernel.features.nodered.runtime.entry_texts import accepted
+from vgd_kernel.features.nodered.runtime.entries import accepted
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.secretless import secrets_of

@@ -144,12 +144,7 @@ class SpreadRun:
             await self.stop()
             raise
 
-    def plan(self, document: FlowDocument, kind: DeployKind = "full") -> None:
-        """Plan nothing ahead: each process plans its own deployment."""
-
-    async def deploy(
-        self, document: FlowDocument, kind: DeployKind = "full", *, planned: None = None
-    ) -> Deployed:
+    async def deploy(self, document: FlowDocument, kind: DeployKind = "full") -> Deployed:
         """Run another document; return what that did in the main process.
 
         Raises:

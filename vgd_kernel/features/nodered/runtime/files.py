@@ -7,17 +7,15 @@ place; the old one stays as ``.NAME.backup``.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 
-from vgd_kernel.features.nodered.runtime.long_texts import copy_with
 from vgd_kernel.features.nodered.runtime.projects import Project
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
 from vgd_kernel.services.json_text import make_pretty, read_json, write_json
-from vgd_kernel.services.secrets.credentials import Change
-from vgd_kernel.system.files import atomic_writer, file_stamp
+from vgd_kernel.system.files import atomic_writer
 
 DEFAULT_NAME = "flows.json"
 
@@ -56,8 +54,6 @@ class RuntimeFiles:
         self.credentials = project.credentials if project else self._find_credentials(node_red)
         self.config = folder / ".config.runtime.json"
         self.users = folder / ".config.users.json"
-        self._written: tuple[Any, Sequence[Any] | None] = (None, None)
-        self._dropped: BinaryIO | None = None
 
     def _find_credentials(self, node_red: Path | None) -> Path:
         """Return where credentials are: beside the flows, or where Node-RED has kept them.
@@ -147,96 +143,26 @@ class RuntimeFiles:
         found = self.read(path)
         return found if isinstance(found, dict) else {}
 
-    def replace_flows(
-        self,
-        before: Sequence[Any],
-        after: Sequence[Any],
-        *,
-        changes: Sequence[Change] | None,
-        text: Callable[[], bytes],
-        written: Callable[[], object],
-    ) -> None:
-        """Replace the flows file, by a copy with a few new entries where that is enough.
-
-        Args:
-            before: The present flows.
-            after: The new ones; nobody changes them any more.
-            changes: See `few_changes`.
-            text: Returns the new ones as compact JSON.
-            written: Called when they are written, and only the disk is still busy.
-
-        Raises:
-            PlatformError: It cannot be written; the old one is as it was.
-        """
-
-        def fill(file: BinaryIO) -> None:
-            if not self._copy(file, before, changes):
-                file.truncate(0)
-                file.seek(0)
-                file.write(make_pretty(text()))
-            file.flush()
-            written()
-
-        self._replace(self.flows, fill)
-        self._written = file_stamp(self.flows), after
-
-    def _copy(
-        self, target: BinaryIO, entries: Sequence[Any], changes: Sequence[Change] | None
-    ) -> bool:
-        """Copy the flows file; False when too much changed, or somebody else wrote it."""
-        state, written = self._written
-        if changes is None or written is not entries or state != file_stamp(self.flows):
-            return False
-        texts = [(_item_of_file(old), _item_of_file(new)) for _, old, new in changes]
-        with self.flows.open("rb") as present:
-            return copy_with(present, target, texts)
-
-    def give_back(self) -> None:
-        """Give back the room of the backup that the last one displaced: 7 ms for 12 MB."""
-        if self._dropped is not None:
-            self._dropped.close()
-            self._dropped = None
-
     def write(self, path: Path, value: Any) -> None:
         """Replace a file by readable JSON.
 
         Raises:
             PlatformError: It cannot be written; the old one is as it was.
         """
-        self._replace(path, lambda file: file.write(make_pretty(write_json(value))))
-        self.give_back()
-
-    def _replace(self, path: Path, fill: Callable[[BinaryIO], object]) -> None:
-        """Write a file beside an old one, and put it in its place."""
-
-        def back_up() -> None:
-            self.give_back()
-            self._dropped = _keep(target) if target.exists() else None
-
-        with _refusing(path):
+        try:
             target = path.resolve()
-            mode = None if target == self.flows.resolve() else 0o600
             with atomic_writer(
-                target, mode=mode, draft_name=f"{target.name}.$$$", before_replace=back_up
+                target,
+                mode=None if target == self.flows.resolve() else 0o600,
+                draft_name=f"{target.name}.$$$",
+                before_replace=partial(_back_up, target),
             ) as file:
-                fill(file)
-
-
-@contextmanager
-def _refusing(path: Path) -> Iterator[None]:
-    """Tell in one way that a file cannot be written."""
-    try:
-        yield
-    except OSError as error:
-        raise PlatformError(
-            f"Could not write {path}: {error.strerror}. Check that the folder is writable and has "
-            "free space. Nothing was changed."
-        ) from None
-
-
-def _item_of_file(entry: Any) -> bytes:
-    """Return the text of an entry as `make_pretty` writes it in an array."""
-    return make_pretty(write_json([entry])).removeprefix(b"[\n").removesuffix(b"\n]\n")
+                file.write(make_pretty(write_json(value)))
+        except OSError as error:
+            raise PlatformError(
+                f"Could not write {path}: {error.strerror}. Check that the folder is writable and "
+                "has free space. Nothing was changed."
+            ) from None
 
 
 def backup_of(path: Path) -> Path:
@@ -244,19 +170,16 @@ def backup_of(path: Path) -> Path:
     return path.with_name(f".{path.name}.backup")
 
 
-def _keep(path: Path) -> BinaryIO | None:
-    """Let the backup name the present file, so that it is there at every moment.
-
-    Returns the old backup, whose room the system takes back when it is closed.
-    """
+def _back_up(path: Path) -> None:
+    """Link the backup to the current file, so that the file exists at every moment."""
+    if not path.exists():
+        return
     backup = backup_of(path)
-    dropped = backup.open("rb") if backup.exists() else None
     backup.unlink(missing_ok=True)
     try:
         backup.hardlink_to(path)
     except OSError:  # a file system without links
         backup.write_bytes(path.read_bytes())
-    return dropped
 
 
 def _bytes_of(path: Path) -> bytes | None:

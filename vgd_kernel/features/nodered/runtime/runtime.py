@@ -14,15 +14,14 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Literal
 
-from vgd_kernel.engine import PlannedDeployment, Run, RunOptions, start
+from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.collector import collector
 from vgd_kernel.engine.ledger import Keeper
 from vgd_kernel.features.community.renewals import CredentialsFile
-from vgd_kernel.features.nodered.runtime.entry_texts import accepted, read_entries
+from vgd_kernel.features.nodered.runtime.entries import accepted, read_entries
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.runtime.logbook import Logbook
-from vgd_kernel.features.nodered.runtime.long_texts import few_changes, rewritten
 from vgd_kernel.features.nodered.runtime.spreading import Spreading
 from vgd_kernel.features.nodered.runtime.typed_secrets import as_credentials, runs_on_node_red
 from vgd_kernel.features.nodered.runtime.vault import Vault
@@ -31,7 +30,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.literal_secrets import references_in
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.json_text import write_json
-from vgd_kernel.services.secrets.credentials import Change, CredentialSet
+from vgd_kernel.services.secrets.credentials import CredentialSet
 from vgd_kernel.services.secrets.intake import marked
 
 logger = logging.getLogger(__name__)
@@ -82,7 +81,6 @@ class Runtime:
         self.spreading = spreading
         self.credentials = CredentialSet(registry)
         self._flows = HeldFlows([])
-        self._flows.revise()
         self.state: State = "stop"
         self.run: Run | None = None
         self.last_run: Run | None = None
@@ -177,7 +175,7 @@ class Runtime:
         async with self._lock:
             if revision is not None:
                 self.check_revision(revision)
-            references = await in_thread(self._check_file) if respects_file else None
+            references = await asyncio.to_thread(self._check_file) if respects_file else None
             return await self._deploy(entries, kind, credentials, references, muted=False)
 
     def check_revision(self, revision: str) -> None:
@@ -228,22 +226,21 @@ class Runtime:
         muted: bool,
     ) -> str:
         before, secrets = self._flows, self.credentials.copy()
-        changes = few_changes(before.entries, entries)
         try:
-            checked = accepted(entries) if changes is None else entries
+            checked = accepted(entries)
         except FlowSyntaxError as error:
             raise RefusedError(str(error)) from None
         if credentials:
             secrets.replace(self.vault.open(dict(credentials))[0])
         is_shared = self._files.is_node_reds
         if is_shared or references is not None:
-            for place in range(len(checked)) if changes is None else [each[0] for each in changes]:
-                id = checked[place]["id"]
-                old, stored = before.by_id.get(id, {}), secrets.values.get(id, {})
-                checked[place] = as_credentials(checked[place], old, stored)
-            changes = changes and [(place, old, checked[place]) for place, old, _ in changes]
-        taken, changes = secrets.take_changed(checked, changes)
-        flows = before.followed_by(taken, changes)
+            checked = [
+                as_credentials(
+                    entry, before.by_id.get(entry["id"], {}), secrets.values.get(entry["id"], {})
+                )
+                for entry in checked
+            ]
+        flows = HeldFlows(secrets.take(checked))
         names = flows.references(secrets)
         if references is None and names:
             references = (before.references(self.credentials) if is_shared else names) - self._typed
@@ -253,56 +250,25 @@ class Runtime:
             portable = [each for each in referring if runs_on_node_red(each, self.registry)]
             typed.intersection_update(references_in(portable))
         references = names - typed if typed else None
-        written: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        if changes is None or not before.text:
-            flows.write()  # both threads need it
-        saving = in_thread(self._save, secrets, before, flows, changes, written, references)
-        if kind != "full":  # it is soon written, if no planning disturbs it, which is short then
-            await asyncio.wait((saving, written), return_when=asyncio.FIRST_COMPLETED)
-        revising = in_thread(flows.revise, before, changes)
-        planned = self._plan(flows.document(secrets), kind)  # while the disk is busy
-        await asyncio.gather(saving, revising)
-        in_thread(self._files.give_back)
+        await asyncio.to_thread(self._save, secrets, flows.entries, references)
         self._flows, self.credentials, self._typed = flows, secrets, typed
         if self.state == "start":
-            await self._restart(kind, muted=muted, planned=planned)
+            await self._restart(kind, muted=muted)
         else:
             logger.info("Updated flows")
         self.events.notify("runtime-deploy", {"revision": self.revision})
         return self.revision
 
     def _save(
-        self,
-        secrets: CredentialSet,
-        before: HeldFlows,
-        flows: HeldFlows,
-        changes: Sequence[Change] | None,
-        written: asyncio.Future[None],
-        references: Container[str] | None,
+        self, secrets: CredentialSet, entries: list[Entry], references: Container[str] | None
     ) -> None:
         """Save what changed of the credentials, and the flows."""
         if secrets.dirty:
             self.vault.save(secrets.values)
             secrets.dirty = False
         if references is not None:
-            self._files.write(self._files.flows, secrets.with_literals(flows.entries, references))
-            return
-        self._files.replace_flows(
-            before.entries,
-            flows.entries,
-            changes=changes,
-            text=flows.write,
-            written=partial(written.get_loop().call_soon_threadsafe, written.set_result, None),
-        )
-
-    def _plan(self, document: FlowDocument, kind: DeployKind) -> PlannedDeployment | None:
-        """Return what a deployment will do to the run; None when nothing runs, or it will fail."""
-        if self.run is None:
-            return None
-        try:
-            return self.run.plan(document, kind)
-        except Exception:  # noqa: BLE001 - the deployment finds it again, and tells it
-            return None
+            entries = secrets.with_literals(entries, references)
+        self._files.write(self._files.flows, entries)
 
     async def reload(self) -> str:
         """Read the files again and start everything anew; return the revision.
@@ -377,7 +343,6 @@ class Runtime:
         self._flows, self.credentials = HeldFlows(taken), secrets
         names = self._flows.references(secrets)
         self._typed = names and names - set(references_in(entries))
-        self._flows.revise()
         return bool(state == "stop")
 
     def _read(self) -> tuple[list[Entry], dict[str, Any], bool, Any]:
@@ -394,12 +359,7 @@ class Runtime:
         return accepted([] if data is None else data)
 
     async def _restart(
-        self,
-        kind: DeployKind,
-        *,
-        muted: bool = False,
-        loaded: bool = False,
-        planned: PlannedDeployment | None = None,
+        self, kind: DeployKind, *, muted: bool = False, loaded: bool = False
     ) -> None:
         """Let the run take the present flows; what the kind leaves alone goes on."""
         what = "flows" if kind == "full" else f"modified {kind}"
@@ -409,9 +369,7 @@ class Runtime:
         known = set(run.problems) if run is not None else set()
         if run is not None:
             try:
-                deployed = await run.deploy(
-                    self._flows.document(self.credentials), kind, planned=planned
-                )
+                deployed = await run.deploy(self._flows.document(self.credentials), kind)
             except FlowInvalidError:  # found again, and told, when it is begun
                 await self._end()
             except Exception:  # the boundary of the engine: it is reported, and all begun anew
@@ -466,66 +424,24 @@ class Runtime:
             self.events.notify("runtime-state", {"state": "stop"})
 
 
-def in_thread(call: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
-    """Begin a call on another thread at once, which a task would do a turn later."""
-    return asyncio.get_running_loop().run_in_executor(None, call, *args)
-
-
-# The flows of a runtime, without their credentials: by id, as text, and with their digest.
-
-
 class HeldFlows:
-    """Flows that nobody changes any more; others take their place as a whole.
+    """An immutable version of a runtime's flows, without their credentials.
 
     Attributes:
         entries: The flows.
-        text: Their compact JSON, when they were deployed: the next deployment needs less then.
-        revision: Digest of that, 64 hex digits; empty until `revise`.
+        by_id: The same entries by ID.
+        revision: The SHA-256 digest of their compact JSON, as 64 hex digits.
     """
 
-    def __init__(self, entries: list[Entry], by_id: dict[str, Entry] | None = None) -> None:
-        """Take flows, and these by id where that is known."""
+    def __init__(self, entries: list[Entry]) -> None:
         self.entries = entries
-        self.text = b""
-        self.revision = ""
-        self._by_id = by_id
-
-    @property
-    def by_id(self) -> dict[str, Entry]:
-        """The entries by their ids."""
-        if self._by_id is None:
-            self._by_id = _by_id(self.entries)
-        return self._by_id
-
-    def followed_by(self, entries: list[Entry], changes: Sequence[Change] | None) -> HeldFlows:
-        """Return other flows, for less where only a few entries changed; see `few_changes`."""
-        if changes is None:
-            return HeldFlows(entries)
-        return HeldFlows(entries, self.by_id | {new["id"]: new for _, _, new in changes})
+        self.by_id = _by_id(entries)
+        self.revision = hashlib.sha256(write_json(entries)).hexdigest()
 
     def references(self, credentials: CredentialSet) -> set[str]:
         """Return the names of the secrets that their fields refer to."""
         referring = (self.by_id.get(id) for id in credentials.referring)
         return set(references_in([entry for entry in referring if entry]))
-
-    def write(self) -> bytes:
-        """Return their compact JSON."""
-        self.text = self.text or write_json(self.entries)
-        return self.text
-
-    def revise(
-        self, before: HeldFlows | None = None, changes: Sequence[Change] | None = None
-    ) -> None:
-        """Make the revision; another thread may do it.
-
-        Args:
-            before: Flows that these follow in a deployment; the text is kept then.
-            changes: Between the two; see `few_changes`.
-        """
-        old = b"" if before is None else before.text
-        text = self.text or rewritten(old, changes, write_json) or self.write()
-        self.revision = hashlib.sha256(text).hexdigest()
-        self.text = b"" if before is None else text
 
     def document(self, credentials: CredentialSet) -> FlowDocument:
         """Return the flows with their credentials, as a run takes them."""
