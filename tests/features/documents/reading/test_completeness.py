@@ -336,7 +336,7 @@ def test_an_outlook_message_is_read():
 
 
 def test_office_97_files_name_their_unread_parts_and_their_password():
-    assert office.gaps(compound_file({"WordDocument": bytes(0x64) + b"\x09"})) == [
+    assert office._legacy_gaps(compound_file({"WordDocument": bytes(0x64) + b"\x09"})) == [
         "these parts were not read: text boxes. Save it as .docx"
     ]
     with pytest.raises(FlowError, match="without a password"):

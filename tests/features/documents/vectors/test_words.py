@@ -71,7 +71,7 @@ def test_a_store_of_release_0_2_is_migrated_and_other_writers_keep_working(tmp_p
     with closing(connect(file)) as connection:
         before = connection.execute("SELECT * FROM vgd_chunks").fetchall()
     with closing(apsw.Connection(str(file), flags=apsw.SQLITE_OPEN_READONLY)) as reading:
-        database.catch_up(reading)
+        database.update_word_index(reading)
         assert words.best(reading, 1, "E417", 5, None) == [2]
     with VectorStore(file) as store:
         assert best(store) == QUESTIONS

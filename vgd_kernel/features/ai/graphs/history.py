@@ -13,7 +13,7 @@ MAX_LISTED = 200
 """The default limit of threads or checkpoints in one response."""
 
 
-class History:
+class ThreadHistory:
     """Returns the thread history of one node as JSON data."""
 
     def __init__(self, threads: ThreadRunner) -> None:

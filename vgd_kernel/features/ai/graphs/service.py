@@ -11,11 +11,11 @@ class LangGraphs:
     """Implements `vgd_kernel.features.ai.graph_model.Graphs`."""
 
     def open(self, ctx: Context, settings: GraphSettings) -> Receive:
-        from vgd_kernel.features.ai.graphs.history import History
+        from vgd_kernel.features.ai.graphs.history import ThreadHistory
         from vgd_kernel.features.ai.graphs.threads import ThreadRunner
 
         threads = ThreadRunner(ctx, settings)
-        history = History(threads)
+        history = ThreadHistory(threads)
         ctx.offer("has", history.has, reads=True)
         ctx.offer("threads", history.threads, reads=True)
         ctx.offer("history", history.checkpoints, reads=True)

@@ -13,7 +13,7 @@ MAX_UNPACKED_BYTES = 500 * 2**20
 
 
 @dataclass
-class Usage:
+class ReadTotals:
     """The attachments and decompressed bytes of a file, including nested files."""
 
     attachments: int = 0
@@ -21,7 +21,7 @@ class Usage:
 
 
 @dataclass
-class Reading:
+class ReadContext:
     """The options and state that each format's reader receives.
 
     Attributes:
@@ -31,14 +31,14 @@ class Reading:
         is_message: It is the body of an email, whose footer is content.
     """
 
-    convert: Callable[[str, bytes, Reading], list[Document]]
+    convert: Callable[[str, bytes, ReadContext], list[Document]]
     progress: Callable[[str], object]
     encoding: str = ""
     columns: Sequence[str] = ()
     ocr: bool = True
     depth: int = 0
     gaps: list[str] = field(default_factory=list)
-    usage: Usage = field(default_factory=Usage)
+    usage: ReadTotals = field(default_factory=ReadTotals)
     is_message: bool = False
 
     def unpack(self, size: int) -> None:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr, pages
-from vgd_kernel.features.documents.reading.context import Reading
+from vgd_kernel.features.documents.reading.context import ReadContext
 from vgd_kernel.features.documents.reading.package import open_zip, parse_xml, resolve
 from vgd_kernel.system.encodings import detect_encoding, marked_encoding
 
 
-def read_epub(data: bytes, reading: Reading) -> list[Document]:
+def read_epub(data: bytes, reading: ReadContext) -> list[Document]:
     """Return the sections of a book in reading order, followed by the text in its pictures.
 
     Raises:

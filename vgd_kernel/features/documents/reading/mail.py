@@ -18,14 +18,14 @@ import olefile
 
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr
-from vgd_kernel.features.documents.reading.context import MAX_DEPTH, Reading
+from vgd_kernel.features.documents.reading.context import MAX_DEPTH, ReadContext
 from vgd_kernel.system.encodings import detect_encoding
 
 _OUTLOOK_HEADERS = {"From": "0C1A", "To": "0E04", "Cc": "0E03", "Subject": "0037"}
 _SUBMIT_TIME, _CODE_PAGE = 0x00390040, 0x3FFD0003
 
 
-def read_mail(data: bytes, reading: Reading) -> list[Document]:
+def read_mail(data: bytes, reading: ReadContext) -> list[Document]:
     """Return a message under its subject, followed by its attachments."""
     data = data.removeprefix(b"\xef\xbb\xbf").lstrip()
     message = email.message_from_bytes(data, policy=email.policy.default)
@@ -53,7 +53,7 @@ def read_mail(data: bytes, reading: Reading) -> list[Document]:
     return _message({name: str(message.get(name, "")) for name in names}, body) + attached
 
 
-def _parts(part: Any, reading: Reading) -> Iterator[Any]:
+def _parts(part: Any, reading: ReadContext) -> Iterator[Any]:
     """Yield the parts that a mail program shows."""
     kind = part.get_content_type()
     if any("Boundary" in type(defect).__name__ for defect in part.defects):
@@ -87,7 +87,7 @@ def _charset(part: Any, content: bytes) -> str:
     return name
 
 
-def _body(name: str, content: bytes, encoding: str, reading: Reading) -> list[Document]:
+def _body(name: str, content: bytes, encoding: str, reading: ReadContext) -> list[Document]:
     inner = replace(reading, encoding=encoding or reading.encoding, gaps=[], is_message=True)
     try:
         return reading.convert(name, content, inner)
@@ -110,7 +110,7 @@ def _message(headers: Mapping[str, str], body: list[Document]) -> list[Document]
     return body
 
 
-def read_mailbox(data: bytes, reading: Reading) -> list[Document]:
+def read_mailbox(data: bytes, reading: ReadContext) -> list[Document]:
     """Return the messages of an mbox file, counted from 1."""
     documents = []
     messages = filter(bytes.strip, re.split(rb"(?m)^From \S+ .*\d\d:\d\d.*\n", data))
@@ -124,13 +124,13 @@ def read_mailbox(data: bytes, reading: Reading) -> list[Document]:
     return documents
 
 
-def read_outlook(data: bytes, reading: Reading) -> list[Document]:
+def read_outlook(data: bytes, reading: ReadContext) -> list[Document]:
     """Return a ``.msg`` file ([MS-OXMSG]) as `read_mail` does."""
     with olefile.OleFileIO(io.BytesIO(data)) as file:
         return _outlook(file, "", reading)
 
 
-def _outlook(file: Any, root: str, reading: Reading) -> list[Document]:
+def _outlook(file: Any, root: str, reading: ReadContext) -> list[Document]:
     table = file.openstream(f"{root}__properties_version1.0").read()[24 if root else 32 :]
     numbers = dict(struct.iter_unpack("<I4xQ", table[: len(table) // 16 * 16]))
 

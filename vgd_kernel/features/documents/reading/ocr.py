@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.documents.model import Document
-from vgd_kernel.features.documents.reading.context import Reading
+from vgd_kernel.features.documents.reading.context import ReadContext
 from vgd_kernel.features.documents.reading.layout import Layout, Line, Span
 from vgd_kernel.features.documents.reading.notation import join_hyphens
 from vgd_kernel.model.libraries import install_command
@@ -31,7 +31,7 @@ _lock = threading.Lock()
 _cache: dict[bytes, tuple[list[Line], int]] = {}
 
 
-def obstacle(reading: Reading) -> str:
+def obstacle(reading: ReadContext) -> str:
     """Return the instructions for enabling OCR; empty if it can run."""
     if not reading.ocr:
         return "Run OCR on scanned files and pictures by setting OCR to auto"
@@ -40,7 +40,7 @@ def obstacle(reading: Reading) -> str:
     return ""
 
 
-def recognize(image: Image, place: str, reading: Reading) -> list[Line]:
+def recognize(image: Image, place: str, reading: ReadContext) -> list[Line]:
     """Return the lines in a picture; illegible ones are a gap at `place`."""
     reading.progress(f"OCR of {place}")
     key = hashlib.sha256(image.tobytes()).digest()
@@ -106,7 +106,7 @@ def _recognize(image: Image) -> tuple[list[Line], int]:
     return [sorted(line, key=lambda span: span.left) for line in lines], len(boxes) - len(legible)
 
 
-def read_image(data: bytes, reading: Reading) -> list[Document]:
+def read_image(data: bytes, reading: ReadContext) -> list[Document]:
     """Return the text of a picture, or of each page of a TIFF file.
 
     Raises:
@@ -130,7 +130,7 @@ def read_image(data: bytes, reading: Reading) -> list[Document]:
 _FORMATS = ("PNG", "JPEG", "TIFF", "GIF", "BMP", "WEBP")
 
 
-def picture_text(data: bytes, name: str, reading: Reading) -> str:
+def picture_text(data: bytes, name: str, reading: ReadContext) -> str:
     """Return the text of a picture inside a document, or record the gap."""
     from PIL import Image
 
@@ -146,7 +146,7 @@ def picture_text(data: bytes, name: str, reading: Reading) -> str:
     return ""
 
 
-def read_pictures(pictures: Iterable[tuple[str, bytes]], reading: Reading) -> list[Document]:
+def read_pictures(pictures: Iterable[tuple[str, bytes]], reading: ReadContext) -> list[Document]:
     """Return a document for each named picture that has text."""
     return [
         {"text": text, "metadata": {"attachment": name, "ocr": True}}
@@ -155,7 +155,7 @@ def read_pictures(pictures: Iterable[tuple[str, bytes]], reading: Reading) -> li
     ]
 
 
-def _text(image: Image, place: str, reading: Reading) -> str:
+def _text(image: Image, place: str, reading: ReadContext) -> str:
     from PIL import Image, ImageOps
 
     upright = ImageOps.exif_transpose(image).convert("RGBA")

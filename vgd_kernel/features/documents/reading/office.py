@@ -14,7 +14,7 @@ import olefile
 
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr, tables
-from vgd_kernel.features.documents.reading.context import PROTECTED, Reading
+from vgd_kernel.features.documents.reading.context import PROTECTED, ReadContext
 from vgd_kernel.features.documents.reading.notation import (
     SUBSCRIPT,
     SUPERSCRIPT,
@@ -30,7 +30,7 @@ _NUMERALS = {
 }  # fmt: skip
 
 
-def read_office(data: bytes, reading: Reading) -> list[Document]:
+def read_office(data: bytes, reading: ReadContext) -> list[Document]:
     """Return the sections, slides or rows of a file, whose content tells its format.
 
     Raises:
@@ -38,7 +38,7 @@ def read_office(data: bytes, reading: Reading) -> list[Document]:
     """
     package = Package(data, reading) if data.startswith(b"PK\3\4") else None
     if data.startswith(OLE_SIGNATURE):
-        reading.gaps += gaps(data)
+        reading.gaps += _legacy_gaps(data)
     format = anydoc.format_from_bytes(data)
     if format is None:
         raise ValueError("it is corrupted, or is not a Word or Excel file or another known format")
@@ -72,7 +72,7 @@ def _convert(data: bytes) -> anydoc.Document:
         raise ValueError(f"it is too large or too deeply nested ({error})") from None
 
 
-def _around_cells(package: Package, reading: Reading) -> Iterator[Document]:
+def _around_cells(package: Package, reading: ReadContext) -> Iterator[Document]:
     """Yield the pictures, embedded files, headers and footers of a workbook."""
     margins = []
     for part, data in package.parts.items():
@@ -100,7 +100,7 @@ _UNCALCULATED = re.compile(rb'<c (?![^<>]*t="str")[^<>]*><f[^<]*(?:</f>)?(?:<v ?
 class Writer:
     """Writes anydoc's blocks as sections; a footnote follows the paragraph that refers to it."""
 
-    def __init__(self, document: anydoc.Document, reading: Reading, *, is_deck: bool) -> None:
+    def __init__(self, document: anydoc.Document, reading: ReadContext, *, is_deck: bool) -> None:
         self._blocks, self._reading, self._is_deck = document.blocks, reading, is_deck
         self._assets = {asset.id: asset for asset in document.assets}
         self._notes = {note.id: note for note in document.notes}
@@ -239,7 +239,7 @@ _RTF_SCRIPT = re.compile(
 _RTF_ASIDE = re.compile(rb"(?<!\\)\{(?:\\\*)?\\(?:(header|footer)[lrf]?|annotation)(?![a-z]) ?")
 
 
-def gaps(data: bytes) -> list[str]:
+def _legacy_gaps(data: bytes) -> list[str]:
     """Return what an Office 97 file has that is not read.
 
     Raises:

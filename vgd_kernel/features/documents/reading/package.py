@@ -18,7 +18,7 @@ from urllib.parse import unquote
 from lxml import etree
 
 from vgd_kernel.features.documents.model import Document
-from vgd_kernel.features.documents.reading.context import PROTECTED, Reading
+from vgd_kernel.features.documents.reading.context import PROTECTED, ReadContext
 from vgd_kernel.features.documents.reading.notation import SUBSCRIPT, SUPERSCRIPT, write_checkbox
 
 SLIDE = "\ufdd4"
@@ -37,7 +37,7 @@ _DRAWING = "{http://schemas.openxmlformats.org/drawingml/2006/main}"
 _PARAGRAPHS = ("{*}p", "{*}h", "{*}text", "{*}tx")
 
 
-def open_zip(data: bytes, reading: Reading) -> zipfile.ZipFile:
+def open_zip(data: bytes, reading: ReadContext) -> zipfile.ZipFile:
     """Open an archive.
 
     Raises:
@@ -62,7 +62,7 @@ def resolve(part: str, target: str) -> str:
 class Package:
     """The unpacked ZIP parts of one Office or OpenDocument file."""
 
-    def __init__(self, data: bytes, reading: Reading) -> None:
+    def __init__(self, data: bytes, reading: ReadContext) -> None:
         """Unpack a file and mark its text.
 
         Raises:

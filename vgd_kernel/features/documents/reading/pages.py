@@ -9,7 +9,7 @@ from typing import Any
 
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr
-from vgd_kernel.features.documents.reading.context import Reading
+from vgd_kernel.features.documents.reading.context import ReadContext
 from vgd_kernel.features.documents.reading.notation import (
     SUBSCRIPT,
     SUPERSCRIPT,
@@ -69,7 +69,7 @@ def declared_encoding(data: bytes) -> str:
     return ""
 
 
-def read_html(text: str, reading: Reading, *, is_book: bool = False) -> list[Document]:
+def read_html(text: str, reading: ReadContext, *, is_book: bool = False) -> list[Document]:
     """Return the sections of a page; ``anchor`` is the id that a link to one can name."""
     from selectolax.lexbor import LexborHTMLParser
 
@@ -120,7 +120,7 @@ def _integer(element: Any, name: str, default: int) -> int:
     return int(digits[0]) if digits else default
 
 
-def _sections(roots: list[Any], reading: Reading) -> list[Document]:
+def _sections(roots: list[Any], reading: ReadContext) -> list[Document]:
     sections = Sections()
     words: list[str] = []
 
@@ -153,7 +153,7 @@ def _sections(roots: list[Any], reading: Reading) -> list[Document]:
     return sections.documents()
 
 
-def _content(node: Any, reading: Reading) -> list[Any]:
+def _content(node: Any, reading: ReadContext) -> list[Any]:
     """Return what a node shows: strings, nodes, and None at the edges of a block."""
     tag = node.tag or ""
     if not tag[:1].isalpha():
@@ -168,7 +168,7 @@ def _content(node: Any, reading: Reading) -> list[Any]:
     return [before, *node.iter(include_text=True), after]
 
 
-def _replacement(node: Any, reading: Reading) -> str | None:
+def _replacement(node: Any, reading: ReadContext) -> str | None:
     """Return the text of an element that shows something other than its children."""
     attributes, text = node.attributes, None
     source = attributes.get("src") or attributes.get("data") or ""
@@ -197,7 +197,7 @@ def _replacement(node: Any, reading: Reading) -> str | None:
     return text
 
 
-def _line(element: Any, reading: Reading) -> str:
+def _line(element: Any, reading: ReadContext) -> str:
     words, waiting = [], list(element.iter(include_text=True))[::-1]
     while waiting:
         if (node := waiting.pop()) is None or isinstance(node, str):
@@ -216,7 +216,7 @@ def _is_data(table: Any) -> bool:
     )
 
 
-def _table(table: Any, reading: Reading) -> str:
+def _table(table: Any, reading: ReadContext) -> str:
     lines = table.css("tr")
     rows: list[dict[int, str]] = [{} for _ in lines]
     header_rows = 0

@@ -16,7 +16,7 @@ from pypdfium2 import raw
 
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr
-from vgd_kernel.features.documents.reading.context import PROTECTED, Reading
+from vgd_kernel.features.documents.reading.context import PROTECTED, ReadContext
 from vgd_kernel.features.documents.reading.layout import Layout, Line, Span
 from vgd_kernel.features.documents.reading.notation import (
     SUBSCRIPT,
@@ -49,7 +49,7 @@ class Page(NamedTuple):
     image: Any = None
 
 
-def read_pdf(data: bytes, reading: Reading) -> list[Document]:
+def read_pdf(data: bytes, reading: ReadContext) -> list[Document]:
     """Return the pages that have text, counted from 1 as a viewer counts them.
 
     Raises:
@@ -88,7 +88,7 @@ def read_pdf(data: bytes, reading: Reading) -> list[Document]:
     return documents
 
 
-def _pages(pdf: Any, count: int, files: list[Any], reading: Reading) -> list[Document]:
+def _pages(pdf: Any, count: int, files: list[Any], reading: ReadContext) -> list[Document]:
     layout, remedy = Layout(), ocr.obstacle(reading)
     gaps: dict[str, list[int]] = defaultdict(list)
     texts, places = [], []

@@ -12,8 +12,8 @@ from pkgutil import resolve_name
 from typing import NamedTuple
 
 from vgd_kernel.features.documents.model import Document, Listing
-from vgd_kernel.features.documents.reading import markup, pages, tables
-from vgd_kernel.features.documents.reading.context import Reading
+from vgd_kernel.features.documents.reading import pages, tables, text_formats
+from vgd_kernel.features.documents.reading.context import ReadContext
 from vgd_kernel.features.documents.reading.notation import write_scripts
 from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import FlowError
@@ -74,10 +74,10 @@ _BINARY_READERS = {
 
 _CLUTTER = re.compile(r"(?i)(\.(tmp|part|crdownload)|~|-wal|-shm|^thumbs\.db|^desktop\.ini)$")
 _TEXT_READERS = {
-    "text": markup.read_plain,
-    "markdown": markup.read_markdown,
-    "rst": markup.read_rst,
-    "notebook": markup.read_notebook,
+    "text": text_formats.read_plain,
+    "markdown": text_formats.read_markdown,
+    "rst": text_formats.read_rst,
+    "notebook": text_formats.read_notebook,
 }
 
 
@@ -160,7 +160,7 @@ class Reader:
         on_progress: Callable[[str], object] | None = None,
     ) -> list[Document]:
         """See `DocumentReader`; metadata has ``encoding`` where that was guessed."""
-        reading = Reading(_convert, on_progress or (lambda _: None), encoding, columns, ocr)
+        reading = ReadContext(_convert, on_progress or (lambda _: None), encoding, columns, ocr)
         try:
             if isinstance(source, str):
                 from vgd_kernel.features.documents.reading.download import download
@@ -186,7 +186,7 @@ class Reader:
         return documents
 
 
-def _convert(name: str, data: bytes, reading: Reading, media_type: str = "") -> list[Document]:
+def _convert(name: str, data: bytes, reading: ReadContext, media_type: str = "") -> list[Document]:
     """Return the documents of a file or an attachment.
 
     Raises:
@@ -268,7 +268,7 @@ def _bytes_of(source: Path | bytes) -> bytes:
     return source.read_bytes()
 
 
-def _documents(data: bytes, format: str, reading: Reading) -> list[Document]:
+def _documents(data: bytes, format: str, reading: ReadContext) -> list[Document]:
     documents: list[Document]
     if reader := _BINARY_READERS.get(format):
         return list(resolve_name(f"{__package__}.{reader}")(data, reading))
@@ -279,7 +279,7 @@ def _documents(data: bytes, format: str, reading: Reading) -> list[Document]:
     elif format == "csv":
         documents = tables.read_separated(text, reading.columns)
     elif format == "json":
-        documents = markup.read_json(text, reading.columns, reading.gaps)
+        documents = text_formats.read_json(text, reading.columns, reading.gaps)
     else:
         documents = _TEXT_READERS[format](text)
     if guess:

@@ -158,7 +158,7 @@ def _keep_copy(path: Path) -> str:
 
 # The full-text index of a store, and its migration from the earlier index of whole clauses.
 #
-# Triggers index each chunk as it is, so any SQLite client can write. `catch_up` then reindexes the
+# Triggers index each chunk as it is, so any SQLite client can write. `update_word_index` then reindexes the
 # chunks whose terms differ from their text (see `terms`), and keeps those terms in
 # ``vgd_segments``, because FTS5 needs them to delete the row. Earlier versions can still read and
 # write the file.
@@ -197,7 +197,7 @@ UPDATE vgd_segmented SET last_chunk = :last;
 """
 
 
-def catch_up(connection: apsw.Connection) -> None:
+def update_word_index(connection: apsw.Connection) -> None:
     """Create or update the index; a read-only file that is behind gets a temporary one."""
     if _exists(connection) and not connection.execute(f"SELECT EXISTS ({_NEW})").get:
         return

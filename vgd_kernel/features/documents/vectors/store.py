@@ -71,7 +71,7 @@ class SqliteStore:
             ) from None
         try:
             with self.using() as connection:
-                prepare(connection, database.catch_up)
+                prepare(connection, database.update_word_index)
         except FlowError:
             self.close()
             raise
@@ -174,7 +174,7 @@ class SqliteStore:
             statement = _INSERT.format(rows=", ".join(["(?, ?, ?, ?, ?, ?)"] * len(batch)))
             values = [value for chunk in batch for value in chunk]
             self._connection.execute(statement, (collection, *values))
-        database.catch_up(self._connection)
+        database.update_word_index(self._connection)
 
     def outdated(self, collection: str, model: str) -> list[str]:
         """Return the texts of a collection that this model embedded with other settings."""
@@ -371,7 +371,7 @@ class SqliteStore:
             return {id: 1 - distance for id, distance in distances.items()}, distances
         connection, depth = self._connection, max(depth, CANDIDATES)
         allowed = None if among is None else among.tolist()
-        database.catch_up(connection)
+        database.update_word_index(connection)
         candidates: set[int] = set()
         for text, vector, _ in queries:
             candidates.update(words.best(connection, collection.id, text, depth, allowed))
