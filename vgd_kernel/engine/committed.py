@@ -52,7 +52,10 @@ class _Commit:
 
 
 class CommittedStore(NamedStore):
-    """A store that starts saving each value as soon as it is set.
+    """The ``replicated`` store (`vgd_kernel.model.replicated`), which saves on every set.
+
+    One save runs at a time. Values set in the meantime are batched into the next save, so commits
+    add latency without limiting throughput.
 
     Attributes:
         save: Replaced by the run's `StateKeeper`. By default the backend saves, if there is one.

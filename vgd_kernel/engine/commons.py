@@ -139,7 +139,7 @@ class Commons:
 
 
 class Cooperating:
-    """Implements `vgd_kernel.model.cooperation.Cooperation` on top of `shared_state`."""
+    """Implements `vgd_kernel.model.cooperation.Cooperation` on top of a `SharedRunState`."""
 
     __slots__ = ()
 

@@ -191,9 +191,9 @@ class Environment:
         return {"NR_NODE_ID", "NR_NODE_NAME", "NR_NODE_PATH", *self.scope(entry).names()}
 
     def substituted(self, entry: Entry) -> Entry:
-        """Return an entry with every text that is just ``${NAME}`` or ``$(NAME)`` replaced.
+        """Return an entry with each string that is just ``${NAME}`` or ``$(NAME)`` replaced.
 
-        It is the entry itself only when nothing in it could ever be replaced.
+        The result is the same object only if nothing in it could ever be replaced.
         """
         if not _mentions(entry.values()):
             return entry

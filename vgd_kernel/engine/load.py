@@ -123,11 +123,7 @@ class Load:
             self._tell(room=True)
 
     def press(self) -> Callable[[], None]:
-        """Let sources wait as if too much was queued, where the policy is to wait.
-
-        Returns:
-            What ends that; to be called once.
-        """
+        """Apply backpressure as if the queue were full, until the result is called (once)."""
         self.pressed += 1
         self.fill()
 

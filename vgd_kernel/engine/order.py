@@ -89,7 +89,7 @@ class Order:
         return telling
 
     def _free_from(self, first: str, telling: set[str], before: Before) -> frozenset[str]:
-        """Return the plain nodes from a switch on, if all that tell are equally far behind it."""
+        """Return a switch and its plain successors, if all observable nodes are equally far."""
         free, row, is_told = {first}, {first}, False
         while row:
             after = Counter(id for each in row for wires in self._nodes[each].wires for id in wires)

@@ -61,7 +61,7 @@ TURN_S = 0.1
 
 
 class Interrupted(BaseException):
-    """Raised inside a handler that took too long; not an `Exception`, so user code lets it pass."""
+    """Raised in a handler that took too long; ``except Exception`` does not catch it."""
 
 
 class Watch:

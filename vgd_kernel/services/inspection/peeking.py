@@ -1,4 +1,4 @@
-"""The ``peek.*`` questions, answered from the retained data: pins, and lists for older clients."""
+"""The ``peek.*`` questions: a node's last output as a pin, and message lists for old clients."""
 
 from __future__ import annotations
 

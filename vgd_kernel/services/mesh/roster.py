@@ -152,7 +152,7 @@ class Roster:
         self._rumoured_s[rumour.id] = now_s
 
     def greeted(self, member: Member) -> Member:
-        """Take a member that has greeted; return its entry, which keeps the probes of its life."""
+        """Record a greeting; return the member's entry, whose probes last until it restarts."""
         before = self.members.get(member.id)
         if before is None or before.greeting.life != member.greeting.life:
             self.members[member.id] = member
