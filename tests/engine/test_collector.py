@@ -9,7 +9,7 @@ from vgd_kernel.engine.collector import (
     SHORT_QUEUE,
     SWEEP_EACH,
     YOUNG_OBJECTS,
-    SparedCollector,
+    GcController,
     without_collector,
 )
 
@@ -28,7 +28,7 @@ class Cycle:
 @pytest.fixture
 def spared():
     thresholds = gc.get_threshold()
-    made = SparedCollector()
+    made = GcController()
     yield made
     made.end()
     gc.unfreeze()
@@ -37,7 +37,7 @@ def spared():
 
 def test_a_collector_that_nobody_spares_is_left_alone(spared):
     before = gc.get_freeze_count()
-    spared.spare_deployed(1000, 1)
+    spared.freeze_deployed(1000, 1)
     assert gc.get_freeze_count() <= before  # what is frozen still goes with its last reference
 
 
@@ -46,10 +46,10 @@ def test_what_is_there_is_looked_at_no_more_until_as_much_was_replaced_often_eno
     spared.spare()
     Cycle(gone)
     for _ in range(SWEEP_EACH):
-        spared.spare_deployed(10, 10)
+        spared.freeze_deployed(10, 10)
         spared.look()
         assert gone == []
-    spared.spare_deployed(1, 10)
+    spared.freeze_deployed(1, 10)
     assert gone == []  # the deployment is not held up
     spared.look()
     assert gone == ["gone"]
@@ -94,7 +94,7 @@ async def test_garbage_that_had_become_old_is_collected_in_the_end(spared):
 @pytest.mark.asyncio
 async def test_it_looks_again_and_again(spared, monkeypatch):
     looks = asyncio.Event()
-    monkeypatch.setattr(collector, "LOOK_S", 0)
+    monkeypatch.setattr(collector, "CHECK_S", 0)
     monkeypatch.setattr(spared, "look", looks.set)
     spared.begin(int)
     for _ in range(2):
@@ -116,7 +116,7 @@ async def test_memory_of_something_large_is_given_back_once_when_the_queue_is_sh
     spared, monkeypatch
 ):
     given: list[int] = []
-    monkeypatch.setattr(collector, "give_back", lambda: given.append(waiting))
+    monkeypatch.setattr(collector, "trim_memory", lambda: given.append(waiting))
     waiting = SHORT_QUEUE + 1
     spared.note_large()
     spared.begin(lambda: waiting)

@@ -5,7 +5,7 @@ from types import CellType
 import pytest
 
 from vgd_kernel.engine.ports import Inbox
-from vgd_kernel.engine.timers import MOST_AT_ONCE, Interval
+from vgd_kernel.engine.timers import MAX_BATCH, Interval
 from vgd_kernel.testing import VirtualClock
 
 
@@ -57,13 +57,13 @@ def test_timers_are_in_order_again_after_a_stall(bench):
 
 
 def test_many_timers_ring_in_parts_at_the_same_time(bench):
-    timers = [bench.begin() for _ in range(3 * MOST_AT_ONCE)]
+    timers = [bench.begin() for _ in range(3 * MAX_BATCH)]
     parts = []
     while bench.clock.ring_next(1):
         parts.append(bench.pairs[1::2])
         bench.pairs.clear()
     assert bench.clock.now() == 1
-    assert [len(part) for part in parts] == [MOST_AT_ONCE] * 3
+    assert [len(part) for part in parts] == [MAX_BATCH] * 3
     assert [timer for part in parts for timer in part] == timers
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from vgd_kernel.engine.contexts import Contexts
-from vgd_kernel.engine.ledger import ENTRIES, MOST_BYTES, STATES, Ledger, to_snapshot
+from vgd_kernel.engine.ledger import ENTRIES, MAX_BYTES, STATES, ChangeTracker, to_snapshot
 from vgd_kernel.engine.snapshot import HELD
 from vgd_kernel.model.expand import expand
 
@@ -26,7 +26,7 @@ def contexts():
 
 @pytest.fixture
 def ledger(contexts):
-    return Ledger(contexts, encode, {}, volatile=["fast"])
+    return ChangeTracker(contexts, encode, {}, volatile=["fast"])
 
 
 def test_a_look_finds_what_changed_since_the_last_one(contexts, ledger):
@@ -84,9 +84,9 @@ def test_changes_that_could_not_be_kept_come_again(contexts, ledger):
 def test_what_is_kept_already_does_not_change_and_what_went_meanwhile_is_deleted(contexts):
     contexts.store("flow", "n", "tab").set("a", 1)
     contexts.state("n")["seen"] = 1
-    known = dict(Ledger(contexts, encode, {}).changes(whole=True))
+    known = dict(ChangeTracker(contexts, encode, {}).changes(whole=True))
     stale = {("kept", "old", "x"): b"1", (STATES, "old", "x"): b"1", ("other", "tab", "x"): b"1"}
-    again = Ledger(contexts, encode, {**known, **stale})
+    again = ChangeTracker(contexts, encode, {**known, **stale})
     assert dict(again.changes()) == dict.fromkeys(stale)
 
 
@@ -94,7 +94,7 @@ def test_what_cannot_be_kept_is_named_once_and_takes_the_old_value_away(contexts
     state = contexts.state("n")
     state["a"] = 1
     dict(ledger.changes())
-    state.update({"a": object(), 5: "no text", "large": "x" * MOST_BYTES})
+    state.update({"a": object(), 5: "no text", "large": "x" * MAX_BYTES})
     assert dict(ledger.changes()) == {(STATES, "n", "a"): None}
     assert dict(ledger.changes()) == {}
     assert caplog.text.count("in the state of n: ") == 3

@@ -2,8 +2,8 @@
 
 import pytest
 
-from vgd_kernel.engine.kept import KeptValues
-from vgd_kernel.engine.live import FEW, FRAMES_PER_SECOND, MAX_EVENTS, LiveFrames
+from vgd_kernel.engine.kept import ValueCache
+from vgd_kernel.engine.live import FEW_EVENTS, FRAMES_PER_SECOND, MAX_EVENTS, LiveFrames
 from vgd_kernel.testing import VirtualClock
 
 pytestmark = pytest.mark.asyncio
@@ -26,7 +26,7 @@ def shown(flow, node):
 
 async def test_large_values_are_shown_in_part_and_found_by_their_number(shown):
     async with shown as bench:
-        values = KeptValues()
+        values = ValueCache()
         frames = LiveFrames(bench.run, values)
         await bench.send("out", {"payload": list(range(5000)), "topic": "t"})
         (event,) = frames.next_frame()["events"]
@@ -37,7 +37,7 @@ async def test_large_values_are_shown_in_part_and_found_by_their_number(shown):
 
 async def test_more_messages_than_a_frame_holds_are_counted_and_errors_stay(shown):
     async with shown as bench:
-        frames = LiveFrames(bench.run, KeptValues())
+        frames = LiveFrames(bench.run, ValueCache())
         await bench.send("bad", {})
         await bench.send("out", *({"payload": number} for number in range(3 * MAX_EVENTS)))
         frame = frames.next_frame()
@@ -49,9 +49,9 @@ async def test_more_messages_than_a_frame_holds_are_counted_and_errors_stay(show
 
 async def test_of_many_messages_less_is_shown_of_each(shown):
     async with shown as bench:
-        frames = LiveFrames(bench.run, KeptValues())
+        frames = LiveFrames(bench.run, ValueCache())
         sizes = []
-        for count in (1, FEW + 1):
+        for count in (1, FEW_EVENTS + 1):
             await bench.send("out", *({"payload": list(range(1000))} for _ in range(count)))
             sizes.append(len(frames.next_frame()["events"][-1]["value"]["start"]))
         assert sizes[0] > 2 * sizes[1]
@@ -65,7 +65,7 @@ async def test_a_source_that_falls_silent_is_told_of(flow, node):
 
     entries = [node("t", "out", type="code"), node("out")]
     async with flow(entries, code={"t": ticks}, clock=clock) as bench:
-        frames, rates = LiveFrames(bench.run, KeptValues()), []
+        frames, rates = LiveFrames(bench.run, ValueCache()), []
         for _ in range(8 * FRAMES_PER_SECOND):
             await clock.advance(1 / FRAMES_PER_SECOND)
             metrics = (frames.next_frame() or {}).get("metrics", {})

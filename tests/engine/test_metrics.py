@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.engine.live import FRAMES_PER_SECOND, LiveFrames
 from vgd_kernel.testing.clock import VirtualClock
 
@@ -86,7 +86,7 @@ async def test_metrics_are_json(flow, node):
 async def test_a_frame_a_second_carries_the_metrics_of_nodes_that_got_messages(flow, node):
     clock = VirtualClock()
     async with flow([node("a", "b"), node("b"), node("c")], clock=clock) as bench:
-        frames = LiveFrames(bench.run, KeptValues())
+        frames = LiveFrames(bench.run, ValueCache())
         assert set(frames.next_frame(whole=True)["metrics"]) == {"a", "b", "c"}
         await bench.send("a", {})
         clock.ring_next(1.0)

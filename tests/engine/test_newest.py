@@ -1,10 +1,10 @@
 """What is kept of something that never ends."""
 
-from vgd_kernel.engine.newest import Newest
+from vgd_kernel.engine.newest import BoundedBuffer
 
 
 def test_the_newest_items_are_kept():
-    kept = Newest(3)
+    kept = BoundedBuffer(3)
     for number in range(10):
         kept.append(number)
     assert list(kept) == [7, 8, 9]
@@ -12,7 +12,7 @@ def test_the_newest_items_are_kept():
 
 
 def test_large_messages_are_kept_as_far_as_there_is_room():
-    kept = Newest(1000, most_bytes=10_000_000)
+    kept = BoundedBuffer(1000, most_bytes=10_000_000)
     for number in range(100):
         kept.append(number, {"payload": b"x" * 1_000_000})
     assert list(kept) == list(range(91, 100))

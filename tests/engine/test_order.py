@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from vgd_kernel.engine.order import Order
+from vgd_kernel.engine.order import OrderAnalysis
 
 
 def free(wires, *, sources="i", sees="f", hears="", turns="abcd"):
@@ -19,7 +19,7 @@ def free(wires, *, sources="i", sees="f", hears="", turns="abcd"):
         id: SimpleNamespace(id=id, entry={}, wires=(tuple(to),), config=config(id))
         for id, to in wires.items()
     }
-    return "".join(sorted(Order(nodes).free))
+    return "".join(sorted(OrderAnalysis(nodes).free))
 
 
 def test_switches_before_the_only_node_that_sees_more_are_free():

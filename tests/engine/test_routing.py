@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.engine.routing import MOST_CATCHES
+from vgd_kernel.engine.routing import MAX_CATCHES
 from vgd_kernel.model.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
@@ -151,7 +151,7 @@ async def test_an_error_that_comes_round_too_often_ends_in_the_log(flow, node):
     async with flow(entries, code={"f": fails()}, tap=["c"]) as bench:
         await bench.send("f", {})
         counts = [m["error"]["source"]["count"] for m in bench.got["c"]]
-        assert counts == list(range(1, MOST_CATCHES))
+        assert counts == list(range(1, MAX_CATCHES))
         assert [record.level for record in bench.of(LogRecord)] == ["warn", "error"]
 
 

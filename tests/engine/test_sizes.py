@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from vgd_kernel.engine.sizes import LOOKED_AT, estimated_bytes
+from vgd_kernel.engine.sizes import MAX_VISITED, estimated_bytes
 
 
 def test_a_flat_message_is_its_dict_its_keys_and_its_values():
@@ -36,7 +36,7 @@ class _Counting(dict):
 def test_no_more_than_the_bound_is_looked_at():
     deep = [[[[_Counting() for _ in range(8)] for _ in range(8)] for _ in range(8)]] * 8
     assert estimated_bytes(deep) > 0
-    assert 0 < _Counting.seen <= LOOKED_AT
+    assert 0 < _Counting.seen <= MAX_VISITED
 
 
 def test_a_value_that_holds_itself_has_a_size():

@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.engine.live import LiveFrames
-from vgd_kernel.engine.tally import LOOKS_A_ROUND
+from vgd_kernel.engine.tally import POLLS_PER_ROUND
 from vgd_kernel.model import FlowDocument
 
 pytestmark = pytest.mark.asyncio
@@ -23,11 +23,11 @@ def chains(node, count, length=3):
 async def test_a_frame_of_a_large_flow_costs_what_changed(flow, node):
     entries = chains(node, 1000)
     async with flow(entries) as bench:
-        frames = LiveFrames(bench.run, KeptValues())
+        frames = LiveFrames(bench.run, ValueCache())
         frames.next_frame(whole=True)
         await bench.send("n7.0", {}, {})
         assert set(frames.next_frame()["nodes"]) == {"n7.0", "n7.1", "n7.2"}
-        assert frames._tally.examined < len(entries) / LOOKS_A_ROUND + 15
+        assert frames._tally.examined < len(entries) / POLLS_PER_ROUND + 15
         assert frames.next_frame() is None
 
 
@@ -83,7 +83,7 @@ async def test_a_source_that_is_wired_to_nothing_is_found_within_a_round(flow, n
         tally = bench.run.tally()
         tally.look()
         kept[0].send({})  # as a socket does: nothing is queued
-        found = [tally.look() for _ in range(LOOKS_A_ROUND + 1)]
+        found = [tally.look() for _ in range(POLLS_PER_ROUND + 1)]
         assert {"source"} in found
         tally.close()
         await bench.send("n1.0", {})

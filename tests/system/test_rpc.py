@@ -10,7 +10,7 @@ import pytest
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.nodered.processes.link import Link, LinkError
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.mesh.connection import Caller, Stream
+from vgd_kernel.services.mesh.connection import MeshStream, PeerClient
 from vgd_kernel.services.network.tunnel import read_frame, write_frame
 from vgd_kernel.services.nodejs.channel import Channel as NodeChannel
 from vgd_kernel.system.rpc import PendingRequests, framed, read_framed, take_frames
@@ -42,8 +42,8 @@ async def cluster(end):
 
 
 async def mesh(end):
-    stream = Stream(*await asyncio.open_connection(sock=end))
-    caller = Caller(stream)
+    stream = MeshStream(*await asyncio.open_connection(sock=end))
+    caller = PeerClient(stream)
     request = asyncio.ensure_future(caller.request("get", {"key": b"\xff"}))
     await asyncio.sleep(0)
     stream.abort()
@@ -93,7 +93,7 @@ async def test_each_protocol_sends_the_recorded_bytes(send, expected):
 
 async def test_the_recorded_bytes_are_read():
     assert await Channel(reader_of(CLUSTER), None).read() == REQUEST
-    assert await Stream(reader_of(MESH), None).read() == (1, "get", {"key": b"\xff"})
+    assert await MeshStream(reader_of(MESH), None).read() == (1, "get", {"key": b"\xff"})
     assert await read_frame(reader_of(TUNNEL)) == EVENT
     assert list(take_frames(bytearray(NODEJS), "little")) == [b"one", b""]
     calls = []
@@ -109,7 +109,7 @@ async def test_a_frame_that_is_cut_off_or_too_long_ends_the_stream(data):
 @pytest.mark.parametrize("data", [b"", b"\xc1", b"7"])
 async def test_a_frame_that_cannot_be_decoded_ends_the_stream(data):
     assert await Channel(reader_of(framed(data)), None).read() is None
-    assert await Stream(reader_of(framed(data)), None).read() is None
+    assert await MeshStream(reader_of(framed(data)), None).read() is None
     assert await read_frame(reader_of(framed(data))) is None
 
 

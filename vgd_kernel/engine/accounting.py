@@ -12,7 +12,7 @@ from vgd_kernel.engine.sizes import estimated_bytes
 from vgd_kernel.engine.world import World
 from vgd_kernel.model.limits import QueuePolicy
 
-_MEASURED = 256
+_MAX_MEASURED = 256
 """The number of queued messages that are measured; the others are assumed to have their mean size.
 """
 
@@ -59,7 +59,7 @@ class FlowAccount:
         return asdict(self)
 
 
-class _Sum:
+class _Usage:
     def __init__(self) -> None:
         self.nodes = self.queued = self.errors = self.context_bytes = 0
         self.cpu_s = 0.0
@@ -69,29 +69,29 @@ class _Sum:
 def account(world: World, queued: Iterable[tuple[Target, Any]]) -> dict[str, FlowAccount]:
     """Return the resource usage of each tab, given the entries in the run's queue."""
     limits = world.limits
-    sums: dict[Load, _Sum] = {load: _Sum() for load in limits.loads().values()}
+    sums: dict[Load, _Usage] = {load: _Usage() for load in limits.loads().values()}
     for node in world.nodes.values():
-        found = sums.setdefault(limits.of(node.plan.container), _Sum())
-        found.nodes += 1
-        found.errors += node.errors
-        found.cpu_s += node.samples.cpu_s if node.samples else 0.0
-        found.context_bytes += _bytes(world.contexts.states.get(node.id))
+        usage = sums.setdefault(limits.of(node.plan.container), _Usage())
+        usage.nodes += 1
+        usage.errors += node.errors
+        usage.cpu_s += node.samples.cpu_s if node.samples else 0.0
+        usage.context_bytes += _bytes(world.contexts.states.get(node.id))
     for scope, size in _contexts(world):
-        kept = sums.get(limits.of(scope.rpartition(":")[2]))
-        if kept is not None:
-            kept.context_bytes += size
+        scope_usage = sums.get(limits.of(scope.rpartition(":")[2]))
+        if scope_usage is not None:
+            scope_usage.context_bytes += size
     for target, item in queued:
         waiting = limits.owner(target)
         if waiting is not None:
             _add_queued(sums[limits.of(waiting.plan.container)], item)
-    total_s = sum(found.cpu_s for found in sums.values())
-    return {load.id: _account(load, found, total_s) for load, found in sums.items() if load.id}
+    total_s = sum(usage.cpu_s for usage in sums.values())
+    return {load.id: _account(load, usage, total_s) for load, usage in sums.items() if load.id}
 
 
-def _add_queued(found: _Sum, item: Any) -> None:
-    found.queued += 1
-    if len(found.sizes) < _MEASURED:
-        found.sizes.append(estimated_bytes(item))
+def _add_queued(usage: _Usage, item: Any) -> None:
+    usage.queued += 1
+    if len(usage.sizes) < _MAX_MEASURED:
+        usage.sizes.append(estimated_bytes(item))
 
 
 def _contexts(world: World) -> Iterable[tuple[str, int]]:
@@ -105,17 +105,17 @@ def _bytes(value: Any) -> int:
     return estimated_bytes(value) if value else 0
 
 
-def _account(load: Load, found: _Sum, total_s: float) -> FlowAccount:
-    mean = sum(found.sizes) / len(found.sizes) if found.sizes else 0.0
+def _account(load: Load, usage: _Usage, total_s: float) -> FlowAccount:
+    mean = sum(usage.sizes) / len(usage.sizes) if usage.sizes else 0.0
     return FlowAccount(
-        nodes=found.nodes,
-        queued=found.queued,
+        nodes=usage.nodes,
+        queued=usage.queued,
         in_flight=load.in_flight,
-        queued_bytes=int(mean * found.queued),
-        context_bytes=found.context_bytes,
-        cpu_s=found.cpu_s,
-        cpu_share=found.cpu_s / total_s if total_s else 0.0,
-        errors=found.errors,
+        queued_bytes=int(mean * usage.queued),
+        context_bytes=usage.context_bytes,
+        cpu_s=usage.cpu_s,
+        cpu_share=usage.cpu_s / total_s if total_s else 0.0,
+        errors=usage.errors,
         dropped=load.dropped,
         limit=load.limit.limit,
         policy=load.limit.policy,

@@ -41,7 +41,7 @@ class Breakpoint:
 
 
 @dataclass(slots=True, eq=False)
-class Held:
+class HeldMessage:
     """A message that a breakpoint is holding.
 
     Attributes:
@@ -71,10 +71,10 @@ def compile_condition(text: str, language: Language) -> Callable[[Message], bool
     if not text:
         return lambda msg: True
     evaluate = compile_expression(text, language, role="condition")
-    return lambda msg: _judged(lambda: evaluate(msg))
+    return lambda msg: _is_true(lambda: evaluate(msg))
 
 
-def _judged(evaluate: Callable[[], Any]) -> bool:
+def _is_true(evaluate: Callable[[], Any]) -> bool:
     try:
         result = evaluate()
     except Exception:  # noqa: BLE001 - a condition over a message of another shape

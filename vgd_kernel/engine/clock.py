@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable
 from typing import Any, Protocol
 
-FEW = 64
+MAX_CANCELED = 64
 """Canceled alarms tolerated before a cleanup; nodes that keep restarting a timer create many."""
 
 
@@ -142,7 +142,7 @@ class LoopClock:
     def note_cancelled(self) -> None:
         """Count a canceled alarm, and purge canceled alarms once they are the majority."""
         self._cancelled += 1
-        if self._cancelled > FEW and 2 * self._cancelled > len(self._alarms):
+        if self._cancelled > MAX_CANCELED and 2 * self._cancelled > len(self._alarms):
             self._alarms[:] = [entry for entry in self._alarms if entry[2].call is not None]
             heapq.heapify(self._alarms)
             self._cancelled = 0

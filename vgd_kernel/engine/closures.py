@@ -85,9 +85,9 @@ def _templates() -> tuple[FunctionType, ...]:
         if "_msgid" not in msg:
             msg["_msgid"] = new_id()
         first(msg)
-        made = clones(msg, copies)
+        cloned = clones(msg, copies)
         for other, number in others:
-            other(made[number])
+            other(cloned[number])
 
     def drop(msg: Message) -> None:
         nonlocal count, extend, new_id, target
@@ -110,8 +110,8 @@ def _templates() -> tuple[FunctionType, ...]:
     def deliver(item: Any) -> None:
         extend((target, item))
 
-    made = (one_wire, forward, several_wires, many_wires, drop, routed, observed, deliver)
-    return cast(tuple[FunctionType, ...], made)
+    templates = (one_wire, forward, several_wires, many_wires, drop, routed, observed, deliver)
+    return cast(tuple[FunctionType, ...], templates)
 
 
 one_wire, forward, several_wires, many_wires, drop, routed, observed, deliver = _templates()

@@ -16,10 +16,10 @@ YOUNG_OBJECTS = 20_000
 """New containers that justify a collection. A burst creates millions of live ones, and scanning
 them takes as long as creating them, so collection waits until the burst is over."""
 
-MOST_YOUNG_OBJECTS = 3_000_000
+MAX_YOUNG_OBJECTS = 3_000_000
 """New containers that force a collection: about 600 MB, which takes 0.2 s to scan."""
 
-LOOK_S = 0.25
+CHECK_S = 0.25
 """The interval between checks of that count, which cost 60 ns each."""
 
 SHORT_QUEUE = 100
@@ -44,7 +44,7 @@ def without_collector() -> Iterator[None]:
             gc.enable()
 
 
-def give_back() -> None:
+def trim_memory() -> None:
     """Return freed memory to the operating system, where the C library supports it (glibc).
 
     After starting 25,000 nodes this frees 10 MB and takes a few milliseconds.
@@ -55,7 +55,7 @@ def give_back() -> None:
         ctypes.CDLL(None).malloc_trim(0)
 
 
-class SparedCollector:
+class GcController:
     """Controls garbage collection in a process that only runs flows.
 
     Long-lived objects are frozen (a full collection takes tens of milliseconds with 5,000 nodes).
@@ -64,7 +64,7 @@ class SparedCollector:
 
     def __init__(self) -> None:
         self._replaced = 0
-        self._spared = False
+        self._is_frozen = False
         self._sweeps = False
         self._collections = 0
         self._large = False
@@ -78,23 +78,23 @@ class SparedCollector:
         """
         self._waiting = waiting
         self.spare()
-        give_back()
-        self._ring()
+        trim_memory()
+        self._tick()
 
     def spare(self) -> None:
         """Exclude existing objects from collection; call this after the flows have started."""
-        self._spared = True
+        self._is_frozen = True
         gc.freeze()
-        gc.set_threshold(MOST_YOUNG_OBJECTS, 10, 10)
+        gc.set_threshold(MAX_YOUNG_OBJECTS, 10, 10)
 
     def end(self) -> None:
         """Stop collecting periodically."""
         if self._timer is not None:
             self._timer.cancel()
 
-    def _ring(self) -> None:
+    def _tick(self) -> None:
         self.look()
-        self._timer = asyncio.get_running_loop().call_later(LOOK_S, self._ring)
+        self._timer = asyncio.get_running_loop().call_later(CHECK_S, self._tick)
 
     def note_large(self) -> None:
         """Record a large temporary allocation, so that memory is trimmed soon."""
@@ -115,14 +115,14 @@ class SparedCollector:
             gc.collect(1 if self._collections % FULL_EACH else 2)
         if self._large:
             self._large = False
-            give_back()
+            trim_memory()
 
-    def spare_deployed(self, stopped: int, running: int) -> None:
+    def freeze_deployed(self, stopped: int, running: int) -> None:
         """Freeze a deployment's objects; schedule a full sweep once many nodes were replaced.
 
         ``stopped`` and ``running`` are numbers of nodes.
         """
-        if not self._spared:
+        if not self._is_frozen:
             return
         self._replaced += stopped
         if self._replaced > SWEEP_EACH * max(running, 1):
@@ -131,4 +131,4 @@ class SparedCollector:
         gc.freeze()
 
 
-collector = SparedCollector()
+collector = GcController()

@@ -17,23 +17,23 @@ from vgd_kernel.model.context_backend import ContextBackend, ScopeId
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.model.replicated import COMMIT_LIMIT_S, REPLICATED
 
-Place = tuple[ScopeId, Any]
+ValueKey = tuple[ScopeId, Any]
 """Scope and top-level key."""
 
-Save = Callable[[Iterable[Place]], Awaitable[dict[Place, str]]]
+Save = Callable[[Iterable[ValueKey]], Awaitable[dict[ValueKey, str]]]
 """Returns once the values are committed, with the reason for each that cannot be saved."""
 
 
-class _Round:
+class _SaveBatch:
     """The values of one save, and its outcome."""
 
     def __init__(self) -> None:
-        self.places: dict[Place, None] = {}
-        self.refusals: dict[Place, str] = {}
+        self.places: dict[ValueKey, None] = {}
+        self.refusals: dict[ValueKey, str] = {}
         self.failure = ""
         self.ended = asyncio.Event()
 
-    async def wait(self, place: Place) -> None:
+    async def wait(self, place: ValueKey) -> None:
         await self.ended.wait()
         if self.failure:
             raise PlatformError(f"{place[1]!r} was not committed: {self.failure}")
@@ -68,7 +68,7 @@ class CommittedStore(NamedStore):
         self.save: Save = self._save_by_backend
         self._warn = warn
         self._has_warned = False
-        self._next = _Round()
+        self._next = _SaveBatch()
         self._saving: asyncio.Task[None] | None = None
 
     def set(self, scope: ScopeId, path: str, value: Any) -> None:
@@ -90,7 +90,7 @@ class CommittedStore(NamedStore):
         super().changed(scope, key)
         self._enlist((scope, key))
 
-    def _enlist(self, place: Place) -> Awaitable[None]:
+    def _enlist(self, place: ValueKey) -> Awaitable[None]:
         self._next.places[place] = None
         if self._saving is None or self._saving.done():
             self._saving = asyncio.get_running_loop().create_task(self._save_all())
@@ -103,7 +103,7 @@ class CommittedStore(NamedStore):
 
     async def _save_all(self) -> None:
         while self._next.places:
-            current, self._next = self._next, _Round()
+            current, self._next = self._next, _SaveBatch()
             current.failure = "the run has stopped"
             try:
                 async with asyncio.timeout(COMMIT_LIMIT_S):
@@ -120,7 +120,7 @@ class CommittedStore(NamedStore):
             finally:
                 current.ended.set()
 
-    async def _save_by_backend(self, places: Iterable[Place]) -> dict[Place, str]:
+    async def _save_by_backend(self, places: Iterable[ValueKey]) -> dict[ValueKey, str]:
         if self.backend is not None:
             if not await self.backend.flush():
                 raise PlatformError("The state file cannot be written. See the log for the cause.")

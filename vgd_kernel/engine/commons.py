@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import fields
 from typing import Any, NamedTuple, cast
 
-from vgd_kernel.engine.ledger import Keeper
+from vgd_kernel.engine.ledger import StateKeeper
 from vgd_kernel.engine.readiness import Readiness
 from vgd_kernel.engine.snapshot import is_plain
 from vgd_kernel.model.context import Context, Timer
@@ -42,7 +42,7 @@ class Offer(NamedTuple):
     reads: bool
 
 
-class Commons:
+class SharedRunState:
     """The state that the nodes of one run share. Use it only on the run's loop.
 
     Attributes:
@@ -60,10 +60,10 @@ class Commons:
         self.left_out: Mapping[str, tuple[Problem, ...]] = {}
         self.readiness = Readiness()
         self.people: dict[str, OpenQuestions] = {}
-        self.keeper: Keeper | None = None
+        self.keeper: StateKeeper | None = None
         self._followers: dict[str, list[Follower]] = {}
         self._working: dict[str, set[asyncio.Task[Any]]] = {}
-        self._given_up: set[asyncio.Task[Any]] = set()
+        self._canceled: set[asyncio.Task[Any]] = set()
 
     def offered(self, node: str, name: str) -> Offer:
         """Return a node's endpoint.
@@ -114,8 +114,8 @@ class Commons:
         """Cancel a message's `cancellable` blocks and questions; return whether it had any."""
         was_asked = [node.cancel(msgid) for node in self.people.values()]
         tasks = self._working.get(msgid, set())
-        for task in tasks - self._given_up:
-            self._given_up.add(task)
+        for task in tasks - self._canceled:
+            self._canceled.add(task)
             task.cancel()
         return bool(tasks) or any(was_asked)
 
@@ -129,22 +129,22 @@ class Commons:
         try:
             yield
         except asyncio.CancelledError:
-            if task not in self._given_up or task.uncancel():
+            if task not in self._canceled or task.uncancel():
                 raise
         finally:
-            self._given_up.discard(task)
+            self._canceled.discard(task)
             tasks.discard(task)
             if not tasks:
                 self._working.pop(msgid, None)
 
 
-class Cooperating:
+class CooperationMixin:
     """Implements `vgd_kernel.model.cooperation.Cooperation` on top of a `SharedRunState`."""
 
     __slots__ = ()
 
     @property
-    def commons(self) -> Commons:
+    def commons(self) -> SharedRunState:
         raise NotImplementedError
 
     @property
@@ -161,9 +161,9 @@ class Cooperating:
         """Cancel the processing of a message in all nodes."""
         return self.commons.cancel(msgid)
 
-    def places(self, size: int) -> Gate:
+    def places(self, size: int) -> ConcurrencyLimit:
         """Return a new concurrency limit."""
-        return Gate(self._ctx, size)
+        return ConcurrencyLimit(self._ctx, size)
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
         """Start streaming the response to a message."""
@@ -237,7 +237,7 @@ class Cooperating:
         self._ctx.on_close(forget)
 
 
-class Gate:
+class ConcurrencyLimit:
     """A semaphore that can be paused; implements `vgd_kernel.model.cooperation.Places`."""
 
     def __init__(self, ctx: Context, size: int) -> None:
@@ -276,7 +276,7 @@ class Parallel:
     def __init__(
         self,
         ctx: Context,
-        commons: Commons,
+        commons: SharedRunState,
         work: Callable[[Message], Awaitable[Any]],
         *,
         at_once: int,
@@ -287,7 +287,7 @@ class Parallel:
         self._commons = commons
         self._work = work
         self._places = asyncio.Semaphore(max(1, at_once))
-        self._most_held = max(1, at_once) * BACKLOG
+        self._max_held = max(1, at_once) * BACKLOG
         self._in_order = in_order
         self._turns: OrderedDict[asyncio.Event, None] = OrderedDict()  # oldest message first
         self._release: Callable[[], None] | None = None
@@ -313,7 +313,7 @@ class Parallel:
         if not self._turns or not self._in_order:
             turn.set()
         self._turns[turn] = None
-        if self._release is None and len(self._turns) > self._most_held:
+        if self._release is None and len(self._turns) > self._max_held:
             self._release = self._ctx.press()
         return turn
 
@@ -321,7 +321,7 @@ class Parallel:
         del self._turns[turn]
         if self._turns:
             next(iter(self._turns)).set()
-        if self._release is not None and len(self._turns) <= self._most_held // 2:
+        if self._release is not None and len(self._turns) <= self._max_held // 2:
             release, self._release = self._release, None
             release()
 
@@ -344,7 +344,11 @@ class OpenQuestions:
     """
 
     def __init__(
-        self, ctx: Context, commons: Commons, go_on: GoOn, on_change: Callable[[int], None] | None
+        self,
+        ctx: Context,
+        commons: SharedRunState,
+        go_on: GoOn,
+        on_change: Callable[[int], None] | None,
     ) -> None:
         """Restore saved questions: unanswered ones stay open, and answered ones are resumed."""
         self.go_on = go_on
@@ -360,7 +364,7 @@ class OpenQuestions:
             answers = record.pop("answer", [])
             question = Question(**clone_value(record))
             if answers:
-                ctx.spawn(self._go_on(question, answers[0]))
+                ctx.spawn(self._resume(question, answers[0]))
             else:
                 self._open[question.id] = question
         if self._open:
@@ -389,7 +393,7 @@ class OpenQuestions:
                 "strings, numbers, bytes, lists and dicts."
             )
         ctx = self._ctx
-        shown = _shown(details)
+        shown = _jsonable(details)
         question = Question(ctx.new_id(), ctx.id, text, choices, shown, ctx.time(), "", msg, held)
         if self.divert is None or not self.divert(question):
             await self.put(question)
@@ -401,7 +405,7 @@ class OpenQuestions:
                 f"The limit of {MOST_OPEN:,} pending questions has been reached. Answer some, or "
                 "ask less often."
             )
-        record = {**to_record(question), "msg": self._lasting(question.msg)}
+        record = {**to_record(question), "msg": self._serializable(question.msg)}
         self._ctx.state[_KEY + question.id] = clone_value(record)
         try:
             await self._ctx.persist(_KEY + question.id)
@@ -411,7 +415,7 @@ class OpenQuestions:
         for follower in self._commons.followers(str(question.msg.get("_msgid", ""))):
             follower(Piece(question.id, 0, QUESTION), question.to_json())
 
-    def _lasting(self, msg: Message) -> Message:
+    def _serializable(self, msg: Message) -> Message:
         """Return the serializable part of a message, and log what a restart would lose."""
         names = [name for name in msg if name not in SHARED_KEYS]
         plain = {name: msg[name] for name in names if is_plain(msg[name])}
@@ -433,10 +437,10 @@ class OpenQuestions:
         question = self._open.pop(id)
         self._ctx.state[_KEY + id]["answer"] = [clone_value(accepted)]
         self._changed()
-        self._ctx.spawn(self._go_on(question, accepted))  # whether or not the caller waits
+        self._ctx.spawn(self._resume(question, accepted))  # whether or not the caller waits
         await self._ctx.persist(_KEY + id)
 
-    async def _go_on(self, question: Question, answer: Any) -> None:
+    async def _resume(self, question: Question, answer: Any) -> None:
         await self._ctx.persist(_KEY + question.id)
         try:
             with self._commons.cancellable(str(question.msg.get("_msgid", ""))):
@@ -478,14 +482,14 @@ class OpenQuestions:
             self._on_change(len(self._open) + self._in_graph)
 
 
-def _shown(value: Any, depth: int = 0) -> Any:
+def _jsonable(value: Any, depth: int = 0) -> Any:
     """Return a value as JSON data; unsupported and deeply nested values become strings."""
     if value is None or isinstance(value, (str, bool, int)):
         return value
     if isinstance(value, float) and value - value == 0:
         return value
     if isinstance(value, dict) and depth < 20:
-        return {str(key): _shown(item, depth + 1) for key, item in value.items()}
+        return {str(key): _jsonable(item, depth + 1) for key, item in value.items()}
     if isinstance(value, (list, tuple)) and depth < 20:
-        return [_shown(item, depth + 1) for item in value]
+        return [_jsonable(item, depth + 1) for item in value]
     return f"{value!s:.2000}"

@@ -98,7 +98,7 @@ def compile_flow(
     document: FlowDocument,
     registry: Registry,
     process_environment: Mapping[str, str],
-    kept: Plan | None = None,
+    previous: Plan | None = None,
     stopped: Container[str] = (),
 ) -> Plan:
     """Return the plan of a document.
@@ -107,30 +107,30 @@ def compile_flow(
         document: The flow.
         registry: The node types.
         process_environment: The outermost scope of environment variables.
-        kept: An earlier plan whose configs are reused, except for ``stopped`` nodes whose entry is
-            a different object now.
+        previous: An earlier plan whose configs are reused, except for ``stopped`` nodes whose entry
+            is a different object now.
         stopped: IDs of nodes in the earlier plan.
     """
     flow = cut_graphs(expand(document), registry)
     environment = Environment(flow, process_environment)
-    configs = Configs()
+    configs = ConfigCache()
     findings: dict[str, tuple[Problem, ...]] = {}
     configured: dict[str, tuple[Entry, Node | None]] = {}
     off = {id: flow.is_disabled(id) for id in flow.containers}
     for id, entry in flow.nodes.items():
         if entry.get("d") or off.get(str(entry.get("z") or "")):
             continue
-        if kept is not None and _is_good(kept, id, entry, registry, stopped):
-            configured[id] = (kept.nodes[id].entry, kept.nodes[id].config)
-            found = kept.findings.get(id, ())
+        if previous is not None and _is_reusable(previous, id, entry, registry, stopped):
+            configured[id] = (previous.nodes[id].entry, previous.nodes[id].config)
+            node_problems = previous.findings.get(id, ())
         else:
             problems: list[Problem] = []
-            made = _configured(entry, registry, environment, configs, problems)
-            if made is not None:
-                configured[id] = made
-            found = tuple(problems)
-        if found:
-            findings[id] = found
+            parsed = _configured(entry, registry, environment, configs, problems)
+            if parsed is not None:
+                configured[id] = parsed
+            node_problems = tuple(problems)
+        if node_problems:
+            findings[id] = node_problems
     dropped = findings.keys() - configured.keys()
     nodes = {
         id: _planned(flow.nodes[id], entry, config, configured, dropped)
@@ -138,7 +138,7 @@ def compile_flow(
     }
     all_problems = (
         *flow.problems,
-        *(problem for found in findings.values() for problem in found),
+        *(problem for node_problems in findings.values() for problem in node_problems),
         *_missing_targets(document, document),
         *check_limits(document),
     )
@@ -148,14 +148,14 @@ def compile_flow(
     return Plan(ordered, flow, environment, all_problems, findings, document, has_guests)
 
 
-def _is_good(
-    kept: Plan, id: str, entry: Entry, registry: Registry, stopped: Container[str]
+def _is_reusable(
+    previous: Plan, id: str, entry: Entry, registry: Registry, stopped: Container[str]
 ) -> bool:
     """Return whether an earlier config can be reused: its node keeps running or is unchanged."""
-    before = kept.nodes.get(id)
+    before = previous.nodes.get(id)
     if before is None or id not in stopped:
         return before is not None
-    return before.entry is entry and not is_stale(kept, id, registry)
+    return before.entry is entry and not is_stale(previous, id, registry)
 
 
 def is_stale(plan: Plan, id: str, registry: Registry) -> bool:
@@ -170,7 +170,7 @@ def is_stale(plan: Plan, id: str, registry: Registry) -> bool:
 
 
 def patch_plan(
-    kept: Plan,
+    previous: Plan,
     document: FlowDocument,
     edited: Collection[str],
     stopped: set[str],
@@ -181,7 +181,7 @@ def patch_plan(
     The cost is proportional to the change, not to the size of the flow.
 
     Args:
-        kept: The plan of the previous document.
+        previous: The plan of the previous document.
         document: The new document, which has the same IDs.
         edited: IDs of the entries that differ.
         stopped: IDs of nodes whose previous config is no longer valid.
@@ -192,37 +192,41 @@ def patch_plan(
         if the flow has drawn graphs.
     """
     entries = {id: document.entry(id) for id in edited}
-    if kept.flow.graphs or not all(_is_single(kept, entry, registry) for entry in entries.values()):
+    if previous.flow.graphs or not all(
+        _is_single(previous, entry, registry) for entry in entries.values()
+    ):
         return None
-    flow = replace(kept.flow, nodes=kept.flow.nodes | cast("dict[str, Entry]", entries))
+    flow = replace(previous.flow, nodes=previous.flow.nodes | cast("dict[str, Entry]", entries))
     changed = stopped.union(edited)
-    problems = [problem for problem in kept.problems if problem.node not in changed]
-    findings = dict(kept.findings)
-    dropped = {id for id in kept.findings if id not in kept.nodes}
-    configs, made = Configs(), {}
+    problems = [problem for problem in previous.problems if problem.node not in changed]
+    findings = dict(previous.findings)
+    dropped = {id for id in previous.findings if id not in previous.nodes}
+    configs, patched = ConfigCache(), {}
     for id in changed:
         raw = flow.nodes[id]
-        found: tuple[Entry, Node | None] | None = None
-        told: list[Problem] = []
-        if id in kept.nodes and id not in stopped:
-            found = kept.nodes[id].entry, kept.nodes[id].config
-            told += kept.findings.get(id, ())
+        parsed: tuple[Entry, Node | None] | None = None
+        node_problems: list[Problem] = []
+        if id in previous.nodes and id not in stopped:
+            parsed = previous.nodes[id].entry, previous.nodes[id].config
+            node_problems += previous.findings.get(id, ())
         elif not flow.is_node_disabled(raw):
-            found = _configured(raw, registry, kept.environment, configs, told)
-        problems += told
+            parsed = _configured(raw, registry, previous.environment, configs, node_problems)
+        problems += node_problems
         findings.pop(id, None)
-        if told:
-            findings[id] = tuple(told)
-        if (found is None) != (id not in kept.nodes):
+        if node_problems:
+            findings[id] = tuple(node_problems)
+        if (parsed is None) != (id not in previous.nodes):
             return None
-        if found is None and bool(told) != (id in dropped):
+        if parsed is None and bool(node_problems) != (id in dropped):
             return None
-        if found is not None:
-            made[id] = _planned(raw, *found, kept.nodes, dropped)
+        if parsed is not None:
+            patched[id] = _planned(raw, *parsed, previous.nodes, dropped)
     problems += _missing_targets((flow.nodes[id] for id in changed), document)
-    has_guests = kept.has_guests or any(Guest in type(n.config).__mro__ for n in made.values())
-    nodes = kept.nodes | made
-    return Plan(nodes, flow, kept.environment, tuple(problems), findings, document, has_guests)
+    has_guests = previous.has_guests or any(
+        Guest in type(n.config).__mro__ for n in patched.values()
+    )
+    nodes = previous.nodes | patched
+    return Plan(nodes, flow, previous.environment, tuple(problems), findings, document, has_guests)
 
 
 def _is_single(plan: Plan, entry: Mapping[str, Any], registry: Registry) -> bool:
@@ -240,7 +244,7 @@ def _configured(
     entry: Entry,
     registry: Registry,
     environment: Environment,
-    configs: Configs,
+    configs: ConfigCache,
     problems: list[Problem],
 ) -> tuple[Entry, Node | None] | None:
     """Return an entry with variables substituted and its config; None after adding a problem."""
@@ -327,7 +331,7 @@ def _is_config(plan: NodePlan) -> bool:
     return plan.config is not None and plan.config.spec.config
 
 
-class Configs:
+class ConfigCache:
     """Parses the configs of one plan, and shares one object among nodes with equal settings.
 
     Parsing is the largest cost of starting a node (30 us), and the config is its largest part (1.5
@@ -345,9 +349,9 @@ class Configs:
             NodeConfigError: The node cannot run; the reasons are in ``problems``.
         """
         key = None if cls.spec.config else _key(cls, entry)  # config nodes have an identity
-        found = None if key is None else self._read.get(key)
-        if found is not None:
-            return found
+        cached = None if key is None else self._read.get(key)
+        if cached is not None:
+            return cached
         conceal_literals(entry)
         try:
             config = cls.parse(entry)

@@ -8,7 +8,7 @@ from vgd_kernel.engine.compile import Plan
 from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy
 
 
-def asked_policy(plan: Plan, platform: Policy = TRUSTED) -> Policy:
+def flow_policy(plan: Plan, platform: Policy = TRUSTED) -> Policy:
     """Return the platform's policy, restricted by sandbox nodes that cover the whole flow."""
     policy = platform
     for node in plan.nodes.values():

@@ -111,12 +111,12 @@ class NamedStore:
             return UNDEFINED
         keys = _parsed(path)
         if scope in self.mirrors:
-            found = self.mirrors[scope].get(values, keys)
+            value = self.mirrors[scope].get(values, keys)
         else:
-            found = values.get(keys[0], UNDEFINED) if len(keys) == 1 else paths.get(values, keys)
-        if self.on_got is not None and isinstance(found, (dict, list)):
+            value = values.get(keys[0], UNDEFINED) if len(keys) == 1 else paths.get(values, keys)
+        if self.on_got is not None and isinstance(value, (dict, list)):
             self.on_got(scope, keys[0])
-        return found
+        return value
 
     def set(self, scope: ScopeId, path: str, value: Any) -> None:
         """Set the value; UNDEFINED deletes it. Missing parents are made."""
@@ -295,10 +295,10 @@ class ScopeStore:
             if place is not self:
                 return UNDEFINED if place is None else place.get(path, store)
         used = self._default if store == DEFAULT_STORE else self._find(store)
-        found = used.get(self._scope, path)
-        if found is UNDEFINED and self._seed is not None:
+        value = used.get(self._scope, path)
+        if value is UNDEFINED and self._seed is not None:
             return paths.get(self._seed, _parsed(path))
-        return found
+        return value
 
     def set(self, path: str, value: Any, store: str = DEFAULT_STORE) -> None:
         """Set the value, creating missing parents; UNDEFINED deletes it.
@@ -326,10 +326,10 @@ class ScopeStore:
 
     def keys(self, store: str = DEFAULT_STORE) -> list[str]:
         """Return the top-level keys, those of the seed first."""
-        found = self._find(store).keys(self._scope)
+        names = self._find(store).keys(self._scope)
         if self._seed is None or isinstance(self._seed, UnlistedValues):
-            return found
-        return list(dict.fromkeys((*self._seed, *(key for key in found if key not in _METHODS))))
+            return names
+        return list(dict.fromkeys((*self._seed, *(key for key in names if key not in _METHODS))))
 
     def values(self, store: str = DEFAULT_STORE) -> Mapping[str, Any]:
         """Return the top-level values without the seed; they must not be modified."""

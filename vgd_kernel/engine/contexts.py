@@ -70,7 +70,7 @@ class Contexts:
             default: The name of the default store; the first one if empty.
             warn: Logs a warning for the flow's author.
         """
-        kept = clone_value(dict(snapshot or {}))
+        saved = clone_value(dict(snapshot or {}))
         backends = backends or {MEMORY: None}
         if is_declared(container.entry for container in flow.containers.values()):
             backends = {**backends, REPLICATED: backends.get(REPLICATED)}
@@ -80,22 +80,22 @@ class Contexts:
         }
         self.default = default or next(iter(self.stores))
         self._flow = flow
-        entries = kept.get("entries", {})
+        entries = saved.get("entries", {})
         self.states: dict[str, dict[str, Any]] = {
             id: state
-            for id, state in kept.get("states", {}).items()
+            for id, state in saved.get("states", {}).items()
             if id not in entries or entries[id] == self.fingerprint(id)
         }
-        for id, state in kept.get("states", {}).items():
+        for id, state in saved.get("states", {}).items():
             if id not in self.states and id in flow.nodes:
                 self._keep_lasting(id, state)
         self.holders: dict[str, tuple[Callable[[], Iterable[Any]], str]] = {}
         self.on_holder: Callable[[], None] = lambda: None
-        self.logs: dict[str, list[Any]] = kept.get("logs", {})
-        self.log_modes: dict[str, str] = kept.get("modes", {})
+        self.logs: dict[str, list[Any]] = saved.get("logs", {})
+        self.log_modes: dict[str, str] = saved.get("modes", {})
         self.custody: Custody | None = None
-        known = set(self._known_scopes()) if kept else set()
-        for name, scopes in kept.get("contexts", {}).items():
+        known = set(self._known_scopes()) if saved else set()
+        for name, scopes in saved.get("contexts", {}).items():
             store = self.stores.get(name, self.stores[self.default])
             store.values.update({id: values for id, values in scopes.items() if id in known})
         self._configured = backends != {MEMORY: None}
@@ -136,12 +136,12 @@ class Contexts:
 
     def all_states(self) -> dict[str, Mapping[str, Any]]:
         """Return the states of all nodes, with their held items under `HELD`."""
-        found: dict[str, Mapping[str, Any]] = dict(self.states)
+        states: dict[str, Mapping[str, Any]] = dict(self.states)
         for id, (held, _) in self.holders.items():
             pieces = list(held())
             if pieces:
-                found[id] = {**found.get(id, {}), HELD: pieces}
-        return found
+                states[id] = {**states.get(id, {}), HELD: pieces}
+        return states
 
     def store(self, scope: Scope, id: str, container: str) -> ScopeStore:
         """Return a node's store for a scope; ``container`` is its tab or instance, or empty."""
@@ -153,9 +153,9 @@ class Contexts:
 
     def find(self, name: str) -> NamedStore:
         """Return a store by name; the default one, with a warning, when there is none."""
-        found = self.stores.get(name)
-        if found is None:
-            found = self.stores[self.default]
+        store = self.stores.get(name)
+        if store is None:
+            store = self.stores[self.default]
             if name not in (DEFAULT_STORE, "_", *self._unknown):
                 self._unknown.add(name)
                 known = ", ".join(self.stores)
@@ -163,7 +163,7 @@ class Contexts:
                     f'Unknown context store "{name}". The default store "{self.default}" is used '
                     f"instead. Configure the store, or use one of: {known}."
                 )
-        return found
+        return store
 
     def node_scope(self, id: str, container: str) -> ScopeId:
         """Return the ID of a node's scope; in a subflow it uses the ID from the definition."""
@@ -179,14 +179,14 @@ class Contexts:
         return self._scope(id, parent)
 
     def _scope(self, scope: ScopeId, parent: ScopeStore | None = None) -> ScopeStore:
-        found = self._scopes.get(scope)
-        if found is None:
+        store = self._scopes.get(scope)
+        if store is None:
             seed = self._seed if scope == GLOBAL else None
             names = (self.default, *(name for name in self.stores if name != self.default))
-            found = self._scopes[scope] = ScopeStore(
+            store = self._scopes[scope] = ScopeStore(
                 scope, self.find, parent=parent, seed=seed, stores=names
             )
-        return found
+        return store
 
     # Used by deployments
 
@@ -252,11 +252,11 @@ class Contexts:
     def read(self, scope: ScopeId, store: str = DEFAULT_STORE) -> dict[str, Any]:
         """Return the values of a scope by top-level key, as they are (not copies)."""
         seen = self._scope(scope).keys(store)
-        found = {
+        values = {
             **(self._seed if scope == GLOBAL else {}),
             **self.find(store).record(scope),
         }
-        return {key: found[key] for key in seen}
+        return {key: values[key] for key in seen}
 
     def write(self, scope: ScopeId, path: str, value: Any, store: str = DEFAULT_STORE) -> None:
         """Set one value; missing parents are made.

@@ -28,8 +28,8 @@ from itertools import count, takewhile
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.lineage import handling
-from vgd_kernel.engine.streams import Stream
-from vgd_kernel.engine.timers import Soon
+from vgd_kernel.engine.streams import MessageStream
+from vgd_kernel.engine.timers import QueuedCall
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.holding import Release, group_in, loss_in, message_in
@@ -48,7 +48,7 @@ PENDING, RECEIPTS, DEAD_LETTERS = ":pending", ":receipts", ":dead-letters"
 OVERDUE_S = 0.05
 """Messages that are not handled after this time are stored, so that their source can continue."""
 
-MOST_IDS = 128
+MAX_IDS = 128
 """Ids of delivered messages that are remembered; a broker has 20 in flight by default."""
 
 LOSS_SHOWN_S = 600.0
@@ -57,10 +57,10 @@ LOSS_SHOWN_S = 600.0
 _NO_ROOM = "the dead-letter queue is full. Fix the cause, then resend or delete its messages."
 _UNSAVED = "they could not be stored before a restart. See the log for the messages and causes."
 
-MOST_LOSSES_LOGGED = 20
+MAX_LOSSES_LOGGED = 20
 """Messages lost in one restart that the log names one by one."""
 
-MOST_CRASHES = 3
+MAX_CRASHES = 3
 """A message that a node was working on at this many crashes in a row is a dead letter."""
 
 
@@ -112,7 +112,7 @@ class Custody:
         self._tickets: deque[_Ticket] = deque()
         self._timer: asyncio.TimerHandle | None = None
         self._numbers = count()
-        self._in_hand: dict[int, tuple[str, Message, asyncio.Future[None] | None]] = {}
+        self._in_flight: dict[int, tuple[str, Message, asyncio.Future[None] | None]] = {}
         self._backlogs: dict[str, Callable[[], Collection[Message]]] = {}
         self._unfinished: list[tuple[str, Message]] = []  # of restarting nodes
         self._parked: list[tuple[str, Message]] = []  # arrived during the restart
@@ -159,7 +159,7 @@ class Custody:
         if id in self.ids or self._has_stopped:
             return True
         self.ids[id] = None
-        if len(self.ids) > MOST_IDS:
+        if len(self.ids) > MAX_IDS:
             del self.ids[next(iter(self.ids))]
         return False
 
@@ -239,10 +239,10 @@ class Custody:
     def pending(self) -> tuple[list[dict[str, Any]], bool]:
         """Return the items of the `PENDING` log, and whether they cover all unfinished work."""
         queued = self._world.queue.waiting()
-        is_complete = not any(isinstance(item, Soon | Stream) for _, item in queued)
+        is_complete = not any(isinstance(item, QueuedCall | MessageStream) for _, item in queued)
         pairs = [
             *self._unfinished,
-            *((id, msg) for id, msg, _ in self._in_hand.values()),
+            *((id, msg) for id, msg, _ in self._in_flight.values()),
             *((id, msg) for id, held in self._backlogs.items() for msg in held()),
             *self._parked,
             *self._messages(queued),
@@ -259,7 +259,7 @@ class Custody:
 
     def copies(self) -> set[int]:
         """Return the identities of the pending messages that are copies, and so never change."""
-        return {id(msg) for _, msg, _ in self._in_hand.values()}
+        return {id(msg) for _, msg, _ in self._in_flight.values()}
 
     def _messages(self, queued: Iterable[tuple[Target, Any]]) -> Iterator[tuple[str, Message]]:
         for target, item in queued:
@@ -274,12 +274,12 @@ class Custody:
     def take(self, node: str, msg: Message) -> int:
         """Note that an asynchronous handler works on a message; return the key for `drop`."""
         key = next(self._numbers)
-        self._in_hand[key] = node, clone(msg), None
+        self._in_flight[key] = node, clone(msg), None
         return key
 
     def drop(self, key: int) -> None:
         """Note that a message is no longer pending."""
-        _, _, waiter = self._in_hand.pop(key, ("", None, None))
+        _, _, waiter = self._in_flight.pop(key, ("", None, None))
         if waiter is not None:
             waiter.cancel()
 
@@ -287,14 +287,14 @@ class Custody:
         """Handle the end of a message's task; a canceled task does not count as success."""
         if not task.cancelled():
             self.drop(key)
-        elif key in self._in_hand and not self.is_stopping(self._in_hand[key][0]):
-            node, msg, _ = self._in_hand.pop(key)
+        elif key in self._in_flight and not self.is_stopping(self._in_flight[key][0]):
+            node, msg, _ = self._in_flight.pop(key)
             self.give_up(node, msg, "its handler was canceled")
 
     def hold(self, node: str, msg: Message) -> Release:
         """Keep a message pending, and barriers waiting, until the result is called."""
         key, self._last_held = next(self._numbers), (self._world.queue.current() or (0, None))[1]
-        self._in_hand[key] = node, clone(msg), self._world.activity.promise()
+        self._in_flight[key] = node, clone(msg), self._world.activity.promise()
         return partial(self.drop, key)
 
     def input_id(self) -> Any:
@@ -351,7 +351,7 @@ class Custody:
 
     def _report_unsaved(self) -> None:
         unsaved, self._unsaved = self._unsaved, []
-        for node, text in unsaved[:MOST_LOSSES_LOGGED]:
+        for node, text in unsaved[:MAX_LOSSES_LOGGED]:
             self._world.reports.log(self._world.nodes.get(node), "error", text)
         if unsaved:
             self._count(_UNSAVED, len(unsaved))
@@ -400,7 +400,7 @@ class Custody:
 
     def collect(self, nodes: Collection[str]) -> None:
         """Take over the unfinished messages of nodes that have closed."""
-        for key, (node, msg, _) in tuple(self._in_hand.items()):
+        for key, (node, msg, _) in tuple(self._in_flight.items()):
             if node in nodes:
                 self._unfinished.append((node, msg))
                 self.drop(key)
@@ -437,7 +437,7 @@ class Custody:
             if id not in seen:  # the others waited behind it
                 seen.add(id)
                 crashes = self._crashes[id, _id_of(msg)] = piece["crashes"] + 1
-                if crashes >= MOST_CRASHES:
+                if crashes >= MAX_CRASHES:
                     self.give_up(id, msg, f"the worker crashed {crashes} times while processing it")
                     continue
             pairs.append((id, msg))
@@ -467,11 +467,11 @@ class _Parking:
 
 def _take_placeholders(logs: dict[str, list[Any]]) -> list[tuple[str, str]]:
     """Remove the placeholders from restored logs; return the node and the loss of each."""
-    found = []
+    losses = []
     for name, pieces in logs.items():
-        found += [(each.get("node", name), text) for each in pieces if (text := loss_in(each))]
+        losses += [(each.get("node", name), text) for each in pieces if (text := loss_in(each))]
         pieces[:] = [each for each in pieces if not loss_in(each)]
-    return found
+    return losses
 
 
 def _id_of(msg: Mapping[str, Any]) -> str:

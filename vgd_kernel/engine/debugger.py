@@ -10,14 +10,14 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Mapping
 
-from vgd_kernel.engine.breakpoints import Breakpoint, Held, Place, compile_condition
+from vgd_kernel.engine.breakpoints import Breakpoint, HeldMessage, Place, compile_condition
 from vgd_kernel.engine.clock import Clock
 from vgd_kernel.engine.hooks import Hooks
 from vgd_kernel.engine.ports import Inbox
 from vgd_kernel.engine.reports import Reports
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.scheduler import Scheduler
-from vgd_kernel.engine.timers import Soon
+from vgd_kernel.engine.timers import QueuedCall
 from vgd_kernel.model.errors import ExpressionError, UnknownNodeError
 from vgd_kernel.model.events import BreakpointHit
 from vgd_kernel.model.expressions import Language
@@ -53,7 +53,7 @@ class Debugger:
         self._clock = clock
         self._numbers = itertools.count(1)
         self._breakpoints: dict[int, tuple[Breakpoint, Callable[[Message], bool]]] = {}
-        self._held: dict[int, Held] = {}
+        self._held: dict[int, HeldMessage] = {}
         self.changes = 0
         self.on_paused: Callable[[], None] = lambda: None
 
@@ -67,7 +67,7 @@ class Debugger:
         """The breakpoints, oldest first."""
         return tuple(point for point, _ in self._breakpoints.values())
 
-    def held(self) -> tuple[Held, ...]:
+    def held(self) -> tuple[HeldMessage, ...]:
         """Return the held messages, oldest first."""
         return tuple(self._held.values())
 
@@ -127,7 +127,7 @@ class Debugger:
         if gone is not None and all(point.place != gone[0].place for point in self.breakpoints):
             for held in self._at(gone[0].place):
                 self._release(held)
-        self._rest()
+        self._unhook_if_unused()
 
     def clear(self) -> None:
         """Remove all breakpoints and resume the run."""
@@ -151,7 +151,7 @@ class Debugger:
         """
         self._held.pop(id).go_on(False)
         self.changes += 1
-        self._rest()
+        self._unhook_if_unused()
 
     def pause(self) -> None:
         """Pause the run within 128 deliveries, or after the next one if breakpoints are set."""
@@ -179,7 +179,7 @@ class Debugger:
         for held in self.held():
             self._release(held)
         self.unpause()
-        self._rest()
+        self._unhook_if_unused()
 
     def unpause(self) -> None:
         """Resume a paused run without releasing held messages."""
@@ -187,28 +187,28 @@ class Debugger:
         self.on_paused()
         self.changes += 1
 
-    def _at(self, place: Place) -> list[Held]:
+    def _at(self, place: Place) -> list[HeldMessage]:
         return [held for held in self._held.values() if held.place == place]
 
-    def _release(self, held: Held) -> None:
+    def _release(self, held: HeldMessage) -> None:
         """Queue the rest of a message's delivery, so that it is guarded like a handler."""
         del self._held[held.id]
         self.changes += 1
         node = self._nodes[held.place[0] or held.place[2]]
-        self._fire(node).deliver(Soon(held.go_on, ()))
+        self._fire(node).deliver(QueuedCall(held.go_on, ()))
 
-    def _rest(self) -> None:
+    def _unhook_if_unused(self) -> None:
         if not self._breakpoints and not self._held and self._hooks.has(f"onReceive.{LABEL}"):
             self._hooks.remove(f"*.{LABEL}")
             self._scheduler.careful = False
 
     def _on_wire(self, event: SendEvent, done: Callable[..., None]) -> None:
-        self._meet((event.source.id, event.source.port, event.destination.id), event, done)
+        self._check((event.source.id, event.source.port, event.destination.id), event, done)
 
     def _on_node(self, event: ReceiveEvent, done: Callable[..., None]) -> None:
-        self._meet(("", 0, event.destination.id), event, done)
+        self._check(("", 0, event.destination.id), event, done)
 
-    def _meet(
+    def _check(
         self, place: Place, event: SendEvent | ReceiveEvent, done: Callable[..., None]
     ) -> None:
         hit = None
@@ -220,11 +220,11 @@ class Debugger:
             done()
             return
         number, time_s = next(self._numbers), self._clock.time()
-        self._held[number] = Held(number, place, time_s, event, done)
+        self._held[number] = HeldMessage(number, place, time_s, event, done)
         self.changes += 1
         if hit is not None:
             source, port, node = place
-            told = BreakpointHit(node, source, port, number, clone(event.msg), time_s)
-            self._reports.tell(told)
+            hit_event = BreakpointHit(node, source, port, number, clone(event.msg), time_s)
+            self._reports.tell(hit_event)
             if hit.pause_all:
                 self.pause()

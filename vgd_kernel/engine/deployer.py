@@ -108,10 +108,10 @@ class Deployer:
         known = set(self._world.plan.problems)
         deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
         self._entries, self._references = planned.entries, planned.references
-        self.tell_bad_configs(known)
+        self.report_bad_configs(known)
         return deployed
 
-    def tell_bad_configs(self, known: Collection[Problem] = ()) -> None:
+    def report_bad_configs(self, known: Collection[Problem] = ()) -> None:
         """Report the nodes left out because of an invalid config, except for known problems."""
         world = self._world
         for problem in world.plan.problems:

@@ -12,10 +12,10 @@ from typing import cast
 
 from vgd_kernel.engine.collector import without_collector
 from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow, is_stale, patch_plan
-from vgd_kernel.engine.confining import asked_policy
+from vgd_kernel.engine.confining import flow_policy
 from vgd_kernel.engine.differences import Differences
 from vgd_kernel.engine.links import LINK_IN
-from vgd_kernel.engine.order import Order
+from vgd_kernel.engine.order import OrderAnalysis
 from vgd_kernel.engine.readers import Readers
 from vgd_kernel.engine.references import Entries, other_entries
 from vgd_kernel.engine.routing import Routing
@@ -101,12 +101,12 @@ def plan_change(
             listeners = any(_listens(patched.nodes[id]) for id in touched if id in patched.nodes)
             in_order = touched if len(touched) < 2 else [id for id in plan.nodes if id in touched]
             return Change(patched, frozenset(stopped), in_order, listeners, changes.closing)
-    made = compile_flow(document, registry, environment, plan, stopped)
-    stopped |= plan.nodes.keys() - made.nodes.keys()
-    if asked_policy(made) != asked_policy(plan):  # no node may keep the old policy
+    new_plan = compile_flow(document, registry, environment, plan, stopped)
+    stopped |= plan.nodes.keys() - new_plan.nodes.keys()
+    if flow_policy(new_plan) != flow_policy(plan):  # no node may keep the old policy
         stopped |= plan.nodes.keys()
     return Change(
-        made, frozenset(stopped), made.nodes.keys(), listeners=True, closing=changes.closing
+        new_plan, frozenset(stopped), new_plan.nodes.keys(), listeners=True, closing=changes.closing
     )
 
 
@@ -121,7 +121,7 @@ def _nodes_to_stop(plan: Plan, changes: Differences, left_out: Iterable[str]) ->
     around = {
         id
         for id in (plan.flow.containers if restarted else ())
-        if not restarted.isdisjoint(_outwards(plan, id))
+        if not restarted.isdisjoint(_enclosing(plan, id))
     }
     stopped = {id for id in (*changes.nodes, *left_out) if id in plan.nodes}
     if around:
@@ -129,14 +129,14 @@ def _nodes_to_stop(plan: Plan, changes: Differences, left_out: Iterable[str]) ->
     return stopped
 
 
-def _outwards(plan: Plan, id: str) -> list[str]:
+def _enclosing(plan: Plan, id: str) -> list[str]:
     """Return the IDs of a container and its ancestors, innermost first."""
-    found = []
+    ids = []
     container = plan.flow.containers.get(id)
     while container is not None:
-        found.append(container.id)
+        ids.append(container.id)
         container = plan.flow.containers.get(container.parent or "")
-    return found
+    return ids
 
 
 async def deploy(world: World, change: Change, starter: Starter, scheduler: Scheduler) -> Deployed:
@@ -151,12 +151,12 @@ async def deploy(world: World, change: Change, starter: Starter, scheduler: Sche
         world.contexts.suspend(stopped)
     if stopping:
         custody.begin_restart(stopped, stopped - change.plan.nodes.keys())
-        await starter.stop(_as_they_close(world.plan, change.closing, stopping))
+        await starter.stop(_in_closing_order(world.plan, change.closing, stopping))
         custody.collect(stopped)
     was_heard, was_free = world.reports.routing.completes.keys(), world.order.free
-    rewired = _take(world, change, scheduler)
+    rewired = _apply_plan(world, change, scheduler)
     starting = [nodes[id] for id in change.touched if id in nodes and nodes[id].target is None]
-    starter.share_anew(nodes[id] for id in rewired)
+    starter.reshare_clones(nodes[id] for id in rewired)
     heard_anew = was_heard ^ world.reports.routing.completes.keys()
     for id in heard_anew | (was_free ^ world.order.free):
         if id in nodes:
@@ -170,7 +170,7 @@ async def deploy(world: World, change: Change, starter: Starter, scheduler: Sche
     )
 
 
-def _as_they_close(
+def _in_closing_order(
     plan: Plan, closing: Mapping[str, int], nodes: list[RunningNode]
 ) -> dict[RunningNode, None]:
     """Return nodes in the order in which Node-RED closes them: tab by tab."""
@@ -179,18 +179,18 @@ def _as_they_close(
     tabs = {id: number for number, id in enumerate(plan.flow.containers)}
 
     def place(node: RunningNode) -> tuple[int, int]:
-        around = _outwards(plan, node.plan.container)
+        around = _enclosing(plan, node.plan.container)
         instance = around[-2] if len(around) > 1 else node.id
         return tabs.get(around[-1] if around else "", len(tabs)), closing.get(instance, -1)
 
     return dict.fromkeys(sorted(nodes, key=place))
 
 
-def _take(world: World, change: Change, scheduler: Scheduler) -> list[str]:
+def _apply_plan(world: World, change: Change, scheduler: Scheduler) -> list[str]:
     """Switch the run to a new plan; return the IDs of the rewired nodes."""
     nodes, plan, rewired = world.nodes, change.plan, []
     gone = [id for id in change.stopped if id not in plan.nodes]
-    wired_anew = {id for id in change.touched if _is_wired_anew(id, world.plan, plan)}
+    wired_anew = {id for id in change.touched if _is_rewired(id, world.plan, plan)}
     for id in change.stopped:
         container = world.plan.flow.containers.get(nodes[id].plan.container)
         if not change.keeps_data:
@@ -214,7 +214,7 @@ def _take(world: World, change: Change, scheduler: Scheduler) -> list[str]:
             rewired.append(id)
     for id in rewired:
         nodes[id].rewire(plan.nodes[id], before, nodes)
-    world.plan, world.readers, world.order = plan, Readers(plan.nodes), Order(plan.nodes)
+    world.plan, world.readers, world.order = plan, Readers(plan.nodes), OrderAnalysis(plan.nodes)
     if change.listeners or world.reports.routing.receipts.is_used:
         world.reports.routing = Routing(plan, nodes, world.new_id)
         world.links.update(plan, nodes)
@@ -223,7 +223,7 @@ def _take(world: World, change: Change, scheduler: Scheduler) -> list[str]:
     return rewired
 
 
-def _is_wired_anew(id: str, before: Plan, plan: Plan) -> bool:
+def _is_rewired(id: str, before: Plan, plan: Plan) -> bool:
     """Tell whether the outputs of a node lead elsewhere than before."""
     old, new = before.nodes.get(id), plan.nodes.get(id)
     return old is None or new is None or old.wires != new.wires or old.dead_ends != new.dead_ends

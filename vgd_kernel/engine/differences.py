@@ -52,25 +52,25 @@ def differences(
     """
     other = other_entries(old, new)
     touched = [id for id in other if id in new and new[id] is not old[id] and new[id] != old[id]]
-    gone: set[str] = {id for id in other if id not in new}
-    come: set[str] = set()
-    if gone or len(old) != len(new):
-        come.update(new.keys() - old.keys())
-    references.move(new, touched, gone)
-    tabs = {id for id in (*gone, *come, *touched) if _is_tab(new.get(id) or old[id])}
+    removed: set[str] = {id for id in other if id not in new}
+    added: set[str] = set()
+    if removed or len(old) != len(new):
+        added.update(new.keys() - old.keys())
+    references.move(new, touched, removed)
+    tabs = {id for id in (*removed, *added, *touched) if _is_tab(new.get(id) or old[id])}
     containers = {id for id in tabs if id not in old or id not in new or _restarts(old, new, id)}
-    changes = _Changes(old, new, references, gone, come, touched)
+    changes = _Changes(old, new, references, removed, added, touched)
     whole = kind == "full" or changes.everything
-    stopped = changes.changed | gone | changes.disabled
-    later = gone | changes.disabled
+    stopped = changes.changed | removed | changes.disabled
+    later = removed | changes.disabled
     order = [id for id in old if id in later] if later else []
     if kind == "flows" and not whole:
-        modified = dict.fromkeys((*come, *(id for id in old if id in changes.changed), *order))
+        modified = dict.fromkeys((*added, *(id for id in old if id in changes.changed), *order))
         linked = _connected(old, new, [*modified, *changes.rewired])
         stopped = stopped.union(changes.rewired, linked)
         order += [id for id in linked if id not in changes.rewired and id not in modified]
         order += changes.rewired
-    edited = None if gone or come else tuple(touched)
+    edited = None if removed or added else tuple(touched)
     closing = {} if whole else {id: number for number, id in enumerate(order)}
     return Differences(whole, frozenset(containers), frozenset(stopped), edited, closing)
 
@@ -186,17 +186,17 @@ def _differ(before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
 
 def _connected(old: Entries, new: Entries, ids: Iterable[str]) -> list[str]:
     """Return the given nodes and everything wired to them, in Node-RED's traversal order."""
-    neighbours: dict[str, dict[str, None]] = {}
+    neighbors: dict[str, dict[str, None]] = {}
     for document in (old, new):
         for id, entry in document.items():
             for _, target in wires_of(entry):
-                neighbours.setdefault(id, {})[target] = None
-                neighbours.setdefault(target, {})[id] = None
-    found: dict[str, None] = {}
+                neighbors.setdefault(id, {})[target] = None
+                neighbors.setdefault(target, {})[id] = None
+    visited: dict[str, None] = {}
     pending = list(ids)
     while pending:
         id = pending.pop()
-        if id not in found:
-            found[id] = None
-            pending.extend(neighbours.get(id, ()))
-    return list(found)
+        if id not in visited:
+            visited[id] = None
+            pending.extend(neighbors.get(id, ()))
+    return list(visited)

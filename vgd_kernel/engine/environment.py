@@ -90,12 +90,14 @@ class Scope:
                 case "cred":
                     conceal(str(value))
                     return UNDEFINED if value is None else value
-                case "conf-type" if isinstance(value, str) and (found := _WHOLE.match(value)):
-                    return self.get(found[1])
+                case "conf-type" if isinstance(value, str) and (reference := _WHOLE.match(value)):
+                    return self.get(reference[1])
                 case "json":
                     return json.loads(str(value))
                 case "jsonata":
-                    return compile_jsonata(str(value), cast("Context", _Above(self._parent)))({})
+                    return compile_jsonata(
+                        str(value), cast("Context", _ParentScopes(self._parent))
+                    )({})
             return constant_input(value, str(kind))
         except (VgdError, ValueError) as error:
             logger.warning("Could not evaluate the environment variable %s: %s", name, error)
@@ -123,16 +125,16 @@ class Scope:
             value = self.get(whole[1] if whole else text)
             return "" if value is UNDEFINED else value
 
-        def replace(found: re.Match[str]) -> str:
-            value = self.get(found[1])
-            if found[1] in self._pairs and (value is None or isinstance(value, _WRAPPED)):
+        def replace(match: re.Match[str]) -> str:
+            value = self.get(match[1])
+            if match[1] in self._pairs and (value is None or isinstance(value, _WRAPPED)):
                 return "[object Object]"  # Node-RED wraps values that it must clone
             return "" if value is UNDEFINED else to_text(value)
 
         return _PARTS.sub(replace, text)
 
 
-class _Above:
+class _ParentScopes:
     """The context of a JSONata variable: the enclosing levels, and no context stores."""
 
     def __init__(self, parent: Scope | None) -> None:
@@ -141,7 +143,7 @@ class _Above:
     def env(self, name: str) -> Any:
         return UNDEFINED if self._parent is None else self._parent.get(name)
 
-    def context(self, scope: str) -> _Above:
+    def context(self, scope: str) -> _ParentScopes:
         return self
 
     def get(self, path: str, store: str) -> Any:
@@ -197,21 +199,21 @@ class Environment:
         """
         if not _mentions(entry.values()):
             return entry
-        made: Entry = self._replace(entry, entry)
-        return dict(entry) if made is entry else made
+        replaced: Entry = self._replace(entry, entry)
+        return dict(entry) if replaced is entry else replaced
 
     def _replace(self, value: Any, entry: Entry) -> Any:
         """Return a value with its strings substituted; the same object if nothing changed."""
         if isinstance(value, str):
-            found = _SUBSTITUTED.match(value) if value[:1] == "$" else None
-            known = self.get(entry, found[1] or found[2]) if found else UNDEFINED
+            match = _SUBSTITUTED.match(value) if value[:1] == "$" else None
+            known = self.get(entry, match[1] or match[2]) if match else UNDEFINED
             return value if known is UNDEFINED else known
         if isinstance(value, dict):
             items = {key: self._replace(item, entry) for key, item in value.items()}
             return items if any(items[key] is not item for key, item in value.items()) else value
         if isinstance(value, list):
-            made = [self._replace(item, entry) for item in value]
-            return made if any(map(operator.is_not, made, value)) else value
+            elements = [self._replace(item, entry) for item in value]
+            return elements if any(map(operator.is_not, elements, value)) else value
         return value
 
     def _is_instance(self, id: str) -> bool:

@@ -19,7 +19,7 @@ from typing import Any
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.lineage import handling
 from vgd_kernel.engine.running_node import RunningNode
-from vgd_kernel.engine.timers import Soon
+from vgd_kernel.engine.timers import QueuedCall
 from vgd_kernel.engine.world import World
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.graphs import DONE, GraphShape
@@ -181,7 +181,7 @@ class GraphSteps:
         call: Callable[..., None] = outcome.end
         if passes > 1:
             call = partial(self._after_queue, outcome, passes - 1)
-        self._world.fire(self._start).deliver(Soon(call, ()))
+        self._world.fire(self._start).deliver(QueuedCall(call, ()))
 
     def _outcome_of(self, step: str, msg: Message) -> Outcome | None:
         """Return the open step that caused a message."""

@@ -50,11 +50,11 @@ class Histogram:
 
         It is the middle of the bucket, and at most the longest duration.
         """
-        wanted = share * self.total
+        rank = share * self.total
         reached = 0
         for bucket in sorted(self.counts):
             reached += self.counts[bucket]
-            if reached >= wanted:
+            if reached >= rank:
                 return min(self.max_s, _middle_s(bucket))
         return self.max_s
 

@@ -21,7 +21,7 @@ Spawn = Callable[[Coroutine[Any, Any, None]], None]
 
 
 @dataclass(slots=True, eq=False)
-class _Added:
+class _Registration:
     call: Hook
     label: str
     takes_done: bool
@@ -35,7 +35,7 @@ class Hooks:
         """``changed`` is called when the first hook is added or the last is removed."""
         self._changed = changed
         self._spawn = spawn
-        self._added: dict[str, tuple[_Added, ...]] = {}
+        self._added: dict[str, tuple[_Registration, ...]] = {}
 
     def __bool__(self) -> bool:
         return bool(self._added)
@@ -57,7 +57,7 @@ class Hooks:
         if label and self.has(name):
             raise FlowError(f"Hook {name!r} already exists. Remove it first.")
         had = bool(self._added)
-        added = _Added(hook, label, _takes_done(hook))
+        added = _Registration(hook, label, _takes_done(hook))
         self._added[kind] = (*self._added.get(kind, ()), added)
         if not had:
             self._changed()
@@ -72,13 +72,13 @@ class Hooks:
         if not label:
             raise FlowError(f"Cannot remove hook {name!r} because it has no label. Use NAME.LABEL.")
         for each in tuple(self._added) if kind == "*" else (kind,):
-            kept = []
+            remaining = []
             for added in self._added.get(each, ()):
                 added.removed = added.removed or added.label == label
                 if not added.removed:
-                    kept.append(added)
-            self._added[each] = tuple(kept)
-            if not kept:
+                    remaining.append(added)
+            self._added[each] = tuple(remaining)
+            if not remaining:
                 del self._added[each]
         if not self._added:
             self._changed()
@@ -98,9 +98,11 @@ class Hooks:
         if added is None:
             then()
         else:
-            self._go_on(iter(added), event, then, failed)
+            self._call_next(iter(added), event, then, failed)
 
-    def _go_on(self, rest: Iterator[_Added], event: Any, then: Then, failed: Failed) -> None:
+    def _call_next(
+        self, rest: Iterator[_Registration], event: Any, then: Then, failed: Failed
+    ) -> None:
         for added in rest:
             if added.removed:
                 continue
@@ -120,11 +122,16 @@ class Hooks:
         then()
 
     def _call_back(
-        self, added: _Added, rest: Iterator[_Added], event: Any, then: Then, failed: Failed
+        self,
+        added: _Registration,
+        rest: Iterator[_Registration],
+        event: Any,
+        then: Then,
+        failed: Failed,
     ) -> None:
         def done(result: object = None) -> None:
             if result is None:
-                self._go_on(rest, event, then, failed)
+                self._call_next(rest, event, then, failed)
             elif result is not False:
                 failed(result if isinstance(result, BaseException) else str(result))
 
@@ -134,7 +141,12 @@ class Hooks:
             failed(error)
 
     async def _wait(
-        self, result: Awaitable[Any], rest: Iterator[_Added], event: Any, then: Then, failed: Failed
+        self,
+        result: Awaitable[Any],
+        rest: Iterator[_Registration],
+        event: Any,
+        then: Then,
+        failed: Failed,
     ) -> None:
         try:
             answer = await result
@@ -142,7 +154,7 @@ class Hooks:
             failed(error)
             return
         if answer is not False:
-            self._go_on(rest, event, then, failed)
+            self._call_next(rest, event, then, failed)
 
 
 def _takes_done(hook: Hook) -> bool:

@@ -10,8 +10,8 @@ from typing import Any
 
 from vgd_kernel.engine.clock import LoopClock
 from vgd_kernel.engine.compile import Plan
-from vgd_kernel.engine.confining import asked_policy
-from vgd_kernel.engine.islands import Islands, Promises, find_islands
+from vgd_kernel.engine.confining import flow_policy
+from vgd_kernel.engine.islands import Guarantees, Islands, find_islands
 from vgd_kernel.engine.loans import Loans
 from vgd_kernel.engine.node_context import NodeContext
 from vgd_kernel.engine.ports import Port, Target
@@ -31,7 +31,7 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import FlowLimits
 
 _LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-listener"})
-_IDLE_LOOK_S = 0.02
+_IDLE_POLL_S = 0.02
 _ANSWER_S = 1.0
 """The minimum time that the host gets to report whether it is idle."""
 
@@ -65,7 +65,7 @@ class Hosts:
             demand = self._services.get(NodeRedDemand)
             islands = Islands()
             if demand or plan.has_guests:
-                promises = Promises(
+                promises = Guarantees(
                     is_confined=self._is_confined(plan),
                     keeps_state=self._world.commons.keeper is not None,
                     is_deployed=self._world.custody.is_available,
@@ -78,7 +78,7 @@ class Hosts:
         return self._placed[1]
 
     def _is_confined(self, plan: Plan) -> bool:
-        return asked_policy(plan, self._services.get(Policy, TRUSTED)).confined
+        return flow_policy(plan, self._services.get(Policy, TRUSTED)).confined
 
     def standing_packages(self) -> Collection[str]:
         """Return the packages to load even if no node uses them; a sandbox allows none."""
@@ -139,7 +139,7 @@ class Hosts:
                 return True
             if now() >= until_s:
                 break
-            await asyncio.sleep(0 if is_idle else _IDLE_LOOK_S)
+            await asyncio.sleep(0 if is_idle else _IDLE_POLL_S)
         return False
 
     async def close(self) -> None:
@@ -235,9 +235,9 @@ class Hosts:
         for id, node in self._world.plan.nodes.items():
             config, entry = node.config, {**node.entry, "wires": [*map(list, node.wires)]}
             if config is not None and node.builtin_type and id in self.islands.hosted:
-                given = config.model_fields_set - config.absent.keys()  # Node-RED upgrades these
+                explicit = config.model_fields_set - config.absent.keys()  # Node-RED upgrades these
                 fields = config.model_dump(
-                    mode="json", by_alias=True, exclude=given, warnings=False
+                    mode="json", by_alias=True, exclude=explicit, warnings=False
                 )
                 defaults = {key: value for key, value in fields.items() if value not in (None, "")}
                 entry = defaults | entry | {"type": node.builtin_type}

@@ -2,7 +2,7 @@
 
 A tab with a community node is an *island*, and so is every tab that shares links, connections or
 the global context with one. Node-RED's own code runs the core nodes of an island. A node stays in
-Python if Node-RED lacks it, or lacks something that the run promises for it (`Promises`).
+Python if Node-RED lacks it, or lacks something that the run promises for it (`Guarantees`).
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class TabEngine(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Promises:
+class Guarantees:
     """Guarantees that a run gives its core nodes, and that Node-RED would not.
 
     Attributes:
@@ -86,7 +86,7 @@ class Islands:
 
 
 def find_islands(
-    plan: Plan, promises: Promises, demand: Callable[[Entry], str] | None = None
+    plan: Plan, guarantees: Guarantees, demand: Callable[[Entry], str] | None = None
 ) -> Islands:
     """Return the islands of a plan; ``demand`` is `NodeRedDemand.reason`."""
     guests = {id: node for id, node in plan.nodes.items() if Guest in type(node.config).__mro__}
@@ -96,10 +96,10 @@ def find_islands(
     for node in guests.values():
         if not _is_config(node):
             reasons.setdefault(_tab(plan, node), f"It has the community node {_name(node)}.")
-    if promises.is_confined:
+    if guarantees.is_confined:
         note = "Its other nodes run in Python, where the sandbox guards them."
         return Islands({id: f"{why} {note}" for id, why in reasons.items()}, frozenset(guests))
-    able = {id: node for id, node in plan.nodes.items() if _can_move(node, promises)}
+    able = {id: node for id, node in plan.nodes.items() if _can_move(node, guarantees)}
     for node in able.values():
         if demand is not None and (why := demand(node.entry)):
             for user in _users(plan, node):
@@ -117,23 +117,23 @@ def find_islands(
     return Islands(reasons, frozenset(guests.keys() | moved - _behind_python(plan, moved, guests)))
 
 
-def _can_move(node: NodePlan, promises: Promises) -> bool:
+def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
     kind, entry = node.builtin_type, node.entry
     if kind not in _CORE:
         return node.type.startswith(SUBFLOW_PREFIX)
-    if promises.has_virtual_time and (kind == "inject" or kind in _HOLDING):
+    if guarantees.has_virtual_time and (kind == "inject" or kind in _HOLDING):
         return False
     if kind == "function":
         is_plain = entry.get("language") in (None, "", "javascript") and not entry.get("sandbox")
         awaits_commits = any("replicated" in text for _, text in texts_in(entry))
-        return is_plain and not awaits_commits and not promises.guards_code
+        return is_plain and not awaits_commits and not guarantees.guards_code
     if kind == "inject":  # only an interval is frequent enough for its crossings to matter
         return bool(entry.get("repeat")) or uses_global(entry, in_subflow=False)
     if kind in _HOLDING or (kind == "switch" and _remembers(entry)):
-        return not (promises.keeps_state or promises.is_deployed)
+        return not (guarantees.keeps_state or guarantees.is_deployed)
     if kind in FILE_TYPES:
-        return not promises.has_folder
-    return not (kind in _SUPERVISED and promises.is_deployed)
+        return not guarantees.has_folder
+    return not (kind in _SUPERVISED and guarantees.is_deployed)
 
 
 def _remembers(switch: Entry) -> bool:

@@ -10,15 +10,15 @@ from typing import Any
 from vgd_kernel.engine.sizes import estimated_bytes
 from vgd_kernel.model.errors import FlowError
 
-MOST_VALUES = 5_000
+MAX_VALUES = 5_000
 """The number of entries that the debug panel lists."""
 
-MOST_BYTES = 64 * 1024 * 1024
+MAX_CACHE_BYTES = 64 * 1024 * 1024
 
 Path = Sequence[str | int]
 
 
-class KeptValues:
+class ValueCache:
     """Caches previewed values by number, so that a client can request the rest of them.
 
     Cached values must not be modified.
@@ -38,8 +38,8 @@ class KeptValues:
         number, size = next(self._numbers), estimated_bytes(value)
         self._values[number] = (value, size)
         self._bytes += size
-        while len(self._values) > MOST_VALUES or (
-            self._bytes > MOST_BYTES and len(self._values) > 1
+        while len(self._values) > MAX_VALUES or (
+            self._bytes > MAX_CACHE_BYTES and len(self._values) > 1
         ):
             self._bytes -= self._values.popitem(last=False)[1][1]
         return number
@@ -52,8 +52,8 @@ class KeptValues:
         """
         if number not in self._values:
             raise FlowError(
-                f"This value is no longer available. Only the latest {MOST_VALUES} values (up to "
-                f"{MOST_BYTES // 2**20} MB) are retained. Send the message again."
+                f"This value is no longer available. Only the latest {MAX_VALUES} values (up to "
+                f"{MAX_CACHE_BYTES // 2**20} MB) are retained. Send the message again."
             )
         return part_at(self._values[number][0], path)
 

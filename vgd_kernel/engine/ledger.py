@@ -39,7 +39,7 @@ LOGS = ":log"
 MODES = ":mode"
 """A pseudo-store: the scope is a node, and the value is the mode in which its log was written."""
 
-MOST_BYTES = 8 * 1024 * 1024
+MAX_BYTES = 8 * 1024 * 1024
 """Larger values are not saved, because every change would rewrite them in full."""
 
 
@@ -47,11 +47,11 @@ class OversizeError(ValueError):
     """A value exceeds `MAX_BYTES`; an encoder may raise this before it finishes."""
 
 
-_UNKEPT = -1
+_UNSAVED = -1
 """The digest of an unsaved value; Python's hashes are never -1."""
 
 
-class Keeper(Protocol):
+class StateKeeper(Protocol):
     """Persists the node states and memory contexts of one run.
 
     Attributes:
@@ -77,7 +77,7 @@ def _warn(text: str) -> None:
     logger.warning("%s", text)
 
 
-class Ledger:
+class ChangeTracker:
     """Finds the values that changed since the previous scan."""
 
     def __init__(
@@ -100,7 +100,7 @@ class Ledger:
             tell: Logs a warning, once for each value that cannot be saved.
             encode_piece: A fallback for held messages that ``encode`` rejects, such as tables.
         """
-        self._say = tell
+        self._warn = tell
         self._encode_piece = encode_piece
         self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or the error
         self._contexts = contexts
@@ -112,7 +112,7 @@ class Ledger:
                 stored.setdefault(name, []).append(key)
         self._logs = {name: HeldLog(keys) for name, keys in stored.items()}
         self._marked: dict[Key, None] = dict.fromkeys(k for k in known if k[0][0] != ":")
-        self._told: dict[Key, str] = {}
+        self._refusals: dict[Key, str] = {}
         self._stores = tuple(
             store
             for name, store in contexts.stores.items()
@@ -150,7 +150,7 @@ class Ledger:
                 continue
             for name in tuple(state):
                 yield from self._changed((STATES, id, name), state.get(name, UNDEFINED))
-            if self._digests.get((ENTRIES, id, ""), _UNKEPT) == _UNKEPT:
+            if self._digests.get((ENTRIES, id, ""), _UNSAVED) == _UNSAVED:
                 yield from self._changed((ENTRIES, id, ""), self._contexts.fingerprint(id))
         for key in tuple(self._digests):
             if (key[0] == STATES and key[2] not in states.get(key[1], ())) or (
@@ -235,7 +235,7 @@ class Ledger:
         try:
             return self._encode_any(piece)
         except ValueError as error:
-            self._tell((STATES, node, HELD), f"for some messages, {error}")
+            self._report((STATES, node, HELD), f"for some messages, {error}")
             return self._encode(placeholder(piece, str(error))) if isinstance(piece, dict) else None
 
     def changes_of(self, node: str, names: Iterable[str]) -> Iterator[tuple[Key, bytes | None]]:
@@ -251,11 +251,11 @@ class Ledger:
         batch: dict[Key, bytes | None] = {}
         refusals = {}
         for key in keys:
-            self._digests[key] = _UNKEPT
+            self._digests[key] = _UNSAVED
             value = self._contexts.stores[key[0]].record(key[1]).get(key[2], UNDEFINED)
             batch.update(self._changed(key, value))
             if value is not UNDEFINED and batch[key] is None:
-                refusals[key] = self._told[key]
+                refusals[key] = self._refusals[key]
         return batch, refusals
 
     def _keys(self) -> Iterator[Key]:
@@ -287,34 +287,34 @@ class Ledger:
                 if key[2] == HELD:
                     return self._encoded_pieces(key, value)
             else:
-                if len(data) <= MOST_BYTES:
+                if len(data) <= MAX_BYTES:
                     return data
-                why = f"it is {len(data)} bytes; the limit is {MOST_BYTES}"
-        self._tell(key, why)
+                why = f"it is {len(data)} bytes; the limit is {MAX_BYTES}"
+        self._report(key, why)
         return None
 
     def _encoded_pieces(self, key: Key, pieces: list[Any]) -> bytes | None:
         """Encode a node's held items, skipping those that cannot be encoded."""
-        kept = []
+        encodable = []
         for piece in map(_without_responses, pieces):
             try:
                 self._encode(piece)
             except ValueError as error:
-                self._tell(key, f"for some messages, {error}")
+                self._report(key, f"for some messages, {error}")
             else:
-                kept.append(piece)
-        return self._encoded(key, kept) if kept else None
+                encodable.append(piece)
+        return self._encoded(key, encodable) if encodable else None
 
-    def _tell(self, key: Key, why: str) -> None:
-        if key not in self._told:
-            self._told[key] = why
+    def _report(self, key: Key, why: str) -> None:
+        if key not in self._refusals:
+            self._refusals[key] = why
             where = f"the state of {key[1]}" if key[0] == STATES else f"the context {key[1]}"
             what = "the buffered data" if key[2] == HELD else repr(key[2])
-            self._say(f"Could not save {what} in {where}: {why}")
+            self._warn(f"Could not save {what} in {where}: {why}")
 
     def unsaved(self) -> list[Key]:
         """Return the values that the last scan could not save, and the volatile ones."""
-        refused = [key for key in self._told if key not in self._digests or key[2] == HELD]
+        refused = [key for key in self._refusals if key not in self._digests or key[2] == HELD]
         return refused + [
             (name, scope, key)
             for name, store in self._contexts.stores.items()
@@ -330,7 +330,7 @@ class Ledger:
             if key[0] == LOGS:
                 failed.setdefault(key[1], []).append(key[2])
                 continue
-            self._digests[key] = _UNKEPT
+            self._digests[key] = _UNSAVED
             if key[0][0] != ":":
                 self._marked[key] = None
         for name, names in failed.items():

@@ -19,7 +19,7 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.engine.lineage import handling
-from vgd_kernel.engine.load import Concerns, Load
+from vgd_kernel.engine.load import Load, Pressure
 from vgd_kernel.engine.ports import Target
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.model.errors import NodeConfigError, QueueFullError
@@ -32,7 +32,7 @@ NEVER = sys.maxsize
 FUSE = "fuse"
 """The pseudo-policy that applies when the whole run has too many messages queued."""
 
-MOST_PER_CHUNK = 128
+MAX_PER_CHUNK = 128
 """Deliveries between two checks of the queue length, unless a limit is small."""
 
 Owner = Callable[[Target], RunningNode | None]
@@ -63,11 +63,11 @@ class Limits:
             give_up: Called with the failing node, the error and its last dropped message.
         """
         self._default = default
-        self._most_queued = most_queued
+        self._max_queued = most_queued
         self.owner = owner
         self._give_up = give_up
         self.look: Callable[[], None] = lambda: None
-        self._concerns = Concerns()
+        self._pressure = Pressure()
         self._unseen = 0  # sends allowed without a check since the last count
         self._free = 0  # how many are allowed: none while the queue is being recounted
         self._loads: dict[str, Load] = {}
@@ -83,25 +83,25 @@ class Limits:
         self._smallest = min(
             (load.limit.limit for load in self._loads.values()), default=self._default.limit
         )
-        self._smallest = min(self._smallest, self._most_queued)
-        self.chunk = max(1, min(MOST_PER_CHUNK, self._smallest // 4))
+        self._smallest = min(self._smallest, self._max_queued)
+        self.chunk = max(1, min(MAX_PER_CHUNK, self._smallest // 4))
         self._watch_from_here()
 
     def of(self, container: str) -> Load:
         """Return the load of the tab that a container is, or is in."""
-        found = self._tabs.get(container)
-        if found is None:
+        load = self._tabs.get(container)
+        if load is None:
             entry: dict[str, Any] = {}
             tab, around = container, self._flow.containers.get(container)
             while around is not None:
                 tab, entry = around.id, dict(around.entry)
                 around = self._flow.containers.get(around.parent or "")
-            found = self._tabs[container] = self._tab(tab, entry)
-        return found
+            load = self._tabs[container] = self._tab(tab, entry)
+        return load
 
     def has_room(self, container: str) -> bool:
         """Return whether the sources in a container may send."""
-        if self._unseen < self._free and not self._concerns.count:
+        if self._unseen < self._free and not self._pressure.count:
             self._unseen += 1
             return True
         load = self._tabs.get(container) or self.of(container)
@@ -128,7 +128,7 @@ class Limits:
             limit = self._default
         load = self._loads.get(id)
         if load is None:
-            load = self._loads[id] = Load(id, limit, self._concerns)
+            load = self._loads[id] = Load(id, limit, self._pressure)
         load.limit = limit
         return load
 
@@ -155,14 +155,14 @@ class Limits:
                 load.fill()
                 self._prune(load, queue, loads, load.limit.policy)
             load.settle()
-        if len(queue) // 2 > self._most_queued:
+        if len(queue) // 2 > self._max_queued:
             most = max(self._loads.values(), key=lambda load: load.queued)
             self._prune(most, queue, loads, FUSE)
             most.settle()
         deliveries = len(queue) // 2
         left = [load.limit.limit - load.queued for load in self._loads.values() if load.queued]
         room = min([self._smallest, *(number for number in left if number > 0)])
-        self.check_at = 2 * min(deliveries + max(room, deliveries // 8), self._most_queued)
+        self.check_at = 2 * min(deliveries + max(room, deliveries // 8), self._max_queued)
         self.recheck_at = handled + max(1, deliveries // 2)
         self._free = 0
 
@@ -176,9 +176,9 @@ class Limits:
         for load in self._loads.values():
             load.queued = load.asked = 0
         for target, count in Counter(queue[::2]).items():
-            found = loads[target]
-            if found is not None:
-                found.queued += count
+            target_load = loads[target]
+            if target_load is not None:
+                target_load.queued += count
         return [load for load in self._loads.values() if load.queued or load.full]
 
     def _prune(
@@ -215,7 +215,7 @@ class Limits:
         node = self.owner(target)
         last = next(item for other, item in reversed(gone) if other is target)
         assert node is not None, "only targets of nodes have a load"
-        limit = self._most_queued if fuse else load.limit.limit
+        limit = self._max_queued if fuse else load.limit.limit
         whose = "this run" if fuse else f'flow "{load.id}"'
         text = (
             f"{node} had {count:,} messages in its queue and {whose} had over {limit:,}, so they "

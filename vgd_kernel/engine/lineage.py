@@ -62,7 +62,7 @@ class Lineage:
         self._size = size
         self._current = current
         self._owner = owner
-        self._made: deque[Any] = deque(maxlen=3 * size)  # flat (id, node, parent) triples
+        self._origins: deque[Any] = deque(maxlen=3 * size)  # flat (id, node, parent) triples
         self._origin, self.new_id = self._compiled(watch)
 
     def _compiled(self, watch: Watch) -> tuple[Callable[[], _Origin], Callable[[], str]]:
@@ -70,7 +70,7 @@ class Lineage:
 
         A handler is looked up once, when it creates its first ID.
         """
-        running, next_id, note = watch.running, self._ids.__next__, self._made.extend
+        running, next_id, note = watch.running, self._ids.__next__, self._origins.extend
         entries: Any = None
         position = -1
         known: _Origin = (None, "")
@@ -110,7 +110,7 @@ class Lineage:
             ids = list(islice(self._ids, count))
             newest = ids[-self._size :] if self._size else ()
             notes = zip(newest, repeat(node), repeat(parent), strict=False)
-            self._made.extend(chain.from_iterable(notes))
+            self._origins.extend(chain.from_iterable(notes))
             return ids
 
         return make
@@ -118,7 +118,7 @@ class Lineage:
     def source_id(self, node: RunningNode) -> str:
         """Return an ID for a message without a parent, at half the cost of `new_id`."""
         id = next(self._ids)
-        self._made.extend((id, node, ""))
+        self._origins.extend((id, node, ""))
         return id
 
     def handled(self) -> Message | None:
@@ -136,12 +136,12 @@ class Lineage:
 
     def of(self, msgid: str) -> tuple[Ancestor, ...]:
         """Return the origins of an ID and its ancestors, as far as the ring buffer has them."""
-        made = {
-            id: (node, parent) for id, node, parent in zip(*[iter(self._made)] * 3, strict=True)
+        origins = {
+            id: (node, parent) for id, node, parent in zip(*[iter(self._origins)] * 3, strict=True)
         }
-        found: list[Ancestor] = []
-        while msgid and all(msgid != ancestor.msgid for ancestor in found):
-            node, parent = made.get(msgid, (None, ""))
-            found.append(Ancestor(msgid, node.id if node is not None else "", parent))
+        ancestors: list[Ancestor] = []
+        while msgid and all(msgid != ancestor.msgid for ancestor in ancestors):
+            node, parent = origins.get(msgid, (None, ""))
+            ancestors.append(Ancestor(msgid, node.id if node is not None else "", parent))
             msgid = parent
-        return tuple(found)
+        return tuple(ancestors)

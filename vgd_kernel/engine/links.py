@@ -56,11 +56,11 @@ class Links:
         return node
 
     def _by_name(self, name: str, container: str) -> RunningNode | None:
-        found = self._named.get(name, [])
-        near = [node for node in found if node.plan.container == container]
+        candidates = self._named.get(name, [])
+        near = [node for node in candidates if node.plan.container == container]
         if len(near) == 1:
             return near[0]
-        outside = [node for node in found if not self._in_subflow(node)]
+        outside = [node for node in candidates if not self._in_subflow(node)]
         if len(outside) > 1:
             raise UnknownNodeError(f"Multiple link-in nodes named '{name}' found")
         return outside[0] if outside else None

@@ -18,7 +18,7 @@ from operator import itemgetter
 from typing import Any
 
 from vgd_kernel.engine.counters import NodeCounters
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.engine.run import Run
 from vgd_kernel.model.events import BreakpointHit, DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.pieces import piece_of
@@ -34,7 +34,7 @@ MAX_EVENTS = 100
 MAX_LOGS = 100
 """Other events in one frame: a flood of messages must not hide an error."""
 
-FEW = 10
+FEW_EVENTS = 10
 """With more events than this in a frame, previews are shortened to keep the frame small."""
 
 
@@ -42,7 +42,7 @@ class LiveFrames:
     """Collects a run's events and builds frames. Use it only on the run's loop."""
 
     def __init__(
-        self, run: Run, values: KeptValues, more: Callable[[bool], dict[str, Any]] | None = None
+        self, run: Run, values: ValueCache, more: Callable[[bool], dict[str, Any]] | None = None
     ) -> None:
         """Observe a run until `close`.
 
@@ -55,10 +55,10 @@ class LiveFrames:
         self._logs: deque[tuple[int, Event]] = deque(maxlen=MAX_LOGS)
         self._arrived = 0
         self._tally = run.tally()
-        self._restated: dict[str, None] = {}
-        self._looks = 0
+        self._status_changed: dict[str, None] = {}
+        self._frames = 0
         self._engines: dict[str, dict[str, str]] = {}
-        self._moving: set[str] = set()
+        self._active: set[str] = set()
         self._forget = run.observe(self._observe)
 
     def replay(self, events: Iterable[Event]) -> None:
@@ -69,7 +69,7 @@ class LiveFrames:
 
     def _observe(self, event: Event) -> None:
         if isinstance(event, StatusChanged):
-            self._restated[event.node] = None
+            self._status_changed[event.node] = None
             return
         events = self._messages if isinstance(event, DebugMessage) else self._logs
         events.append((self._arrived, event))
@@ -79,8 +79,8 @@ class LiveFrames:
         """Return the changes since the last call, or None; ``whole`` includes every node."""
         changed = self._tally.look()
         counters, statuses = self._tally.counts, self._run.statuses()
-        changed.update(counters if whole else (id for id in self._restated if id in counters))
-        self._restated.clear()
+        changed.update(counters if whole else (id for id in self._status_changed if id in counters))
+        self._status_changed.clear()
         events, dropped = self._next_events()
         metrics = self._next_metrics(changed, whole=whole)
         more = self._more(whole)
@@ -99,13 +99,13 @@ class LiveFrames:
 
     def _next_events(self) -> tuple[list[dict[str, Any]], int]:
         """Return the events since the last call, and the number that were omitted."""
-        found = [event for _, event in sorted((*self._messages, *self._logs), key=itemgetter(0))]
-        dropped = self._arrived - len(found)
+        events = [event for _, event in sorted((*self._messages, *self._logs), key=itemgetter(0))]
+        dropped = self._arrived - len(events)
         self._messages.clear()
         self._logs.clear()
         self._arrived = 0
-        most = 200 if len(found) <= FEW else 40
-        return [self._record(event, most) for event in found], dropped
+        most = 200 if len(events) <= FEW_EVENTS else 40
+        return [self._record(event, most) for event in events], dropped
 
     def _record(self, event: Event, most: int) -> dict[str, Any]:
         if isinstance(event, DebugMessage):
@@ -129,16 +129,16 @@ class LiveFrames:
 
     def _next_metrics(self, changed: Set[str], *, whole: bool) -> dict[str, Any]:
         """Return the metrics of active nodes, and once more after they become inactive."""
-        self._moving.update(changed)
-        self._looks += 1
-        if not whole and self._looks % FRAMES_PER_SECOND:
+        self._active.update(changed)
+        self._frames += 1
+        if not whole and self._frames % FRAMES_PER_SECOND:
             return {}
         counters = self._tally.counts
-        metrics = self._run.metrics(self._moving & counters.keys(), counters)
-        self._moving = {
-            id for id, found in metrics.items() if found.rate or any(p.rate for p in found.ports)
+        metrics = self._run.metrics(self._active & counters.keys(), counters)
+        self._active = {
+            id for id, node in metrics.items() if node.rate or any(p.rate for p in node.ports)
         }
-        return {id: found.to_json() for id, found in metrics.items()}
+        return {id: node.to_json() for id, node in metrics.items()}
 
     def close(self) -> None:
         self._forget()

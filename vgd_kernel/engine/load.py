@@ -12,7 +12,7 @@ from vgd_kernel.model.limits import QueueLimit
 logger = logging.getLogger(__name__)
 
 
-class Concerns:
+class Pressure:
     """Counts a run's full flows and in-flight messages, so that sources can skip checks.
 
     While the count is 0 and the queue is short, every flow has room.
@@ -39,13 +39,22 @@ class Load:
     """
 
     __slots__ = (
-        "_concerns", "_listeners", "_waiters", "asked", "dropped", "full", "id", "in_flight",
-        "limit", "pressed", "queued",
+        "_listeners",
+        "_pressure",
+        "_waiters",
+        "asked",
+        "dropped",
+        "full",
+        "id",
+        "in_flight",
+        "limit",
+        "pressed",
+        "queued",
     )  # fmt: skip
 
-    def __init__(self, id: str, limit: QueueLimit, concerns: Concerns) -> None:
-        """``concerns`` is shared by all flows of the run."""
-        self._concerns = concerns
+    def __init__(self, id: str, limit: QueueLimit, pressure: Pressure) -> None:
+        """``pressure`` is shared by all flows of the run."""
+        self._pressure = pressure
         self.id = id
         self.limit = limit
         self.queued = 0
@@ -90,13 +99,13 @@ class Load:
                 return False
             self.fill()
         self.in_flight += 1
-        self._concerns.count += 1
+        self._pressure.count += 1
         return True
 
     def end(self) -> None:
         """Count a message that an asynchronous handler has finished."""
         self.in_flight -= 1
-        self._concerns.count -= 1
+        self._pressure.count -= 1
         if self.full:
             self.settle()
 
@@ -105,9 +114,9 @@ class Load:
         if self.full:
             return False
         self.full = True
-        self._concerns.count += 1
+        self._pressure.count += 1
         if self.limit.policy == "wait":
-            self._tell(room=False)
+            self._notify(room=False)
         return True
 
     def settle(self) -> None:
@@ -115,12 +124,12 @@ class Load:
         below = self.queued + self.in_flight <= self.limit.limit // 2
         if self.full and below and not self.pressed:
             self.full = False
-            self._concerns.count -= 1
+            self._pressure.count -= 1
             waiters, self._waiters = self._waiters, []
             for waiter in waiters:
                 if not waiter.done():
                     waiter.set_result(None)
-            self._tell(room=True)
+            self._notify(room=True)
 
     def press(self) -> Callable[[], None]:
         """Apply backpressure as if the queue were full, until the result is called (once)."""
@@ -160,7 +169,7 @@ class Load:
         finally:
             self.in_flight += in_flight
 
-    def _tell(self, *, room: bool) -> None:
+    def _notify(self, *, room: bool) -> None:
         for call in self._listeners:
             try:
                 call(room)

@@ -81,7 +81,7 @@ class NodeMetrics:
 
 
 @dataclass(frozen=True, slots=True)
-class _Look:
+class _Reading:
     time_s: float
     counts: Mapping[str, NodeCounters]
 
@@ -99,7 +99,7 @@ class Metrics:
         self._nodes = nodes
         self._count = count
         self._now = now
-        self._looks = deque((_Look(now(), {}),))
+        self._readings = deque((_Reading(now(), {}),))
 
     def of_nodes(
         self,
@@ -111,7 +111,7 @@ class Metrics:
         Pass ``counts`` if the current counters are already known.
         """
         counts, now_s = self._count() if counts is None else dict(counts), self._now()
-        before = self._look_back(_Look(now_s, counts))
+        before = self._baseline(_Reading(now_s, counts))
         seconds = max(now_s - before.time_s, 1e-9)
         total_s = sum(node.samples.cpu_s for node in self._nodes.values() if node.samples)
         return {
@@ -124,14 +124,14 @@ class Metrics:
         node = self._nodes.get(id)
         return node.samples.seen if node is not None and node.samples else None
 
-    def _look_back(self, look: _Look) -> _Look:
+    def _baseline(self, reading: _Reading) -> _Reading:
         """Return the reading that rates are computed from, and store this one if it is due."""
-        looks = self._looks
-        while len(looks) > 1 and look.time_s - looks[1].time_s >= RATE_OVER_S:
-            looks.popleft()
-        if look.time_s - looks[-1].time_s >= RATE_OVER_S:
-            looks.append(look)
-        return looks[0]
+        readings = self._readings
+        while len(readings) > 1 and reading.time_s - readings[1].time_s >= RATE_OVER_S:
+            readings.popleft()
+        if reading.time_s - readings[-1].time_s >= RATE_OVER_S:
+            readings.append(reading)
+        return readings[0]
 
     def _of_node(
         self,

@@ -9,20 +9,20 @@ from typing import Generic, TypeVar
 from vgd_kernel.engine.sizes import estimated_bytes
 from vgd_kernel.model.message import Message
 
-MOST_BYTES = 1024**3
+MAX_BUFFER_BYTES = 1024**3
 """A quarter of the memory of a small computer."""
 
 ItemT = TypeVar("ItemT")
 
 
-class Newest(Generic[ItemT]):
+class BoundedBuffer(Generic[ItemT]):
     """A buffer that evicts its oldest items beyond a maximum count or total message size."""
 
-    def __init__(self, most: int, *, most_bytes: int = MOST_BYTES) -> None:
+    def __init__(self, most: int, *, most_bytes: int = MAX_BUFFER_BYTES) -> None:
         """``most_bytes`` limits the estimated size of the messages; the newest is never evicted."""
         self._items: deque[tuple[ItemT, int]] = deque()
-        self._most = most
-        self._most_bytes = most_bytes
+        self._max_items = most
+        self._max_bytes = most_bytes
         self._bytes = 0
 
     def __len__(self) -> int:
@@ -37,7 +37,7 @@ class Newest(Generic[ItemT]):
         size = 0 if msg is None else estimated_bytes(msg)
         self._items.append((item, size))
         self._bytes += size
-        while len(self._items) > self._most or (
-            self._bytes > self._most_bytes and len(self._items) > 1
+        while len(self._items) > self._max_items or (
+            self._bytes > self._max_bytes and len(self._items) > 1
         ):
             self._bytes -= self._items.popleft()[1]

@@ -16,7 +16,7 @@ from itertools import count
 from typing import Any, TypeVar, cast
 
 from vgd_kernel.engine import diagnosis
-from vgd_kernel.engine.commons import Commons, Cooperating
+from vgd_kernel.engine.commons import CooperationMixin, SharedRunState
 from vgd_kernel.engine.compile import NodePlan
 from vgd_kernel.engine.emit import Emit, make_emit
 from vgd_kernel.engine.errors import error_text
@@ -24,7 +24,7 @@ from vgd_kernel.engine.graph_steps import GraphSteps
 from vgd_kernel.engine.guard import guard_for
 from vgd_kernel.engine.links import Answer, catches_may_return
 from vgd_kernel.engine.running_node import RunningNode
-from vgd_kernel.engine.timers import Soon
+from vgd_kernel.engine.timers import QueuedCall
 from vgd_kernel.engine.world import Closer, World
 from vgd_kernel.model.confinement import TRUSTED
 from vgd_kernel.model.confinement_rules import is_allowed
@@ -47,7 +47,7 @@ def _drop(msg: Message) -> None:
     """Discard a message of a node without outputs."""
 
 
-class NodeContext(Cooperating):
+class NodeContext(CooperationMixin):
     """One node's access to the run; `vgd_kernel.model.context.Context` documents each method."""
 
     __slots__ = (
@@ -71,7 +71,7 @@ class NodeContext(Cooperating):
         self.random, self.new_id = world.rng.random, world.new_id
 
     @property
-    def commons(self) -> Commons:
+    def commons(self) -> SharedRunState:
         return self._world.commons
 
     @property
@@ -223,11 +223,11 @@ class NodeContext(Cooperating):
 
     def soon(self, call: Callable[..., None], *args: Any) -> None:
         """Call when what is queued now has been handled."""
-        self._world.fire(self._node).deliver(Soon(call, args))
+        self._world.fire(self._node).deliver(QueuedCall(call, args))
 
     def next(self, call: Callable[..., None], *args: Any) -> None:
         """Call before anything else that is queued is handled."""
-        self._world.queue.queue_first(self._world.fire(self._node).target, Soon(call, args))
+        self._world.queue.queue_first(self._world.fire(self._node).target, QueuedCall(call, args))
 
     def after(self, delay_s: float, call: Callable[..., None], *args: Any) -> Timer:
         """Call later on the loop, once."""
@@ -341,8 +341,8 @@ class NodeContext(Cooperating):
 
     def config_node(self, id: str) -> Any:
         """Return the started config node (its frozen config), None when there is none."""
-        found = self._world.nodes.get(id)
-        config = found.plan.config if found is not None and found.target is not None else None
+        node = self._world.nodes.get(id)
+        config = node.plan.config if node is not None and node.target is not None else None
         return config if config is not None and config.spec.config else None
 
     def link(self, target: Any, *, by_name: bool = False) -> Send:
@@ -388,15 +388,15 @@ class NodeContext(Cooperating):
             guard, config = guard_for(self._world.services, self.run_name), self._node.plan.config
             is_exempt = guard.is_active and config is not None and is_allowed(config, guard.policy)
             return cast("ServiceT", guard.under(TRUSTED) if is_exempt else guard)
-        found: ServiceT | None = self._world.services.get(protocol)
-        if found is None:
+        service: ServiceT | None = self._world.services.get(protocol)
+        if service is None:
             names = ", ".join(sorted(known.__name__ for known in self._world.services)) or "none"
             raise PlatformError(
                 f"{self._node} requires the service {protocol.__name__}, but this run provides "
                 f"{names}. Start the flow with vgd_kernel.app, or pass the service in "
                 "RunOptions(services=...)."
             )
-        return found
+        return service
 
     def graph_steps(self) -> GraphSteps:
         """Return the step runner for the graph that this node starts."""
@@ -455,7 +455,7 @@ def steps_before(nodes: Mapping[str, NodePlan], id: str) -> tuple[str, ...]:
                 sources.setdefault(target, []).append(node.id)
     seen = {id}
     waiting = [*sources.get(id, ())]
-    found = set()
+    steps = set()
     while waiting:
         source = waiting.pop()
         if source in seen:
@@ -463,10 +463,10 @@ def steps_before(nodes: Mapping[str, NodePlan], id: str) -> tuple[str, ...]:
         seen.add(source)
         config = nodes[source].config
         if config is not None and config.spec.step:
-            found.add(source)
+            steps.add(source)
         else:
             waiting += sources.get(source, ())
-    return tuple(sorted(found))
+    return tuple(sorted(steps))
 
 
 def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:

@@ -37,7 +37,7 @@ from functools import cached_property
 
 from vgd_kernel.engine.compile import NodePlan
 
-MOST_TELLING = 16
+MAX_OBSERVABLE = 16
 """With more observable nodes no switch is free, so the analysis of a large flow ends early."""
 
 _READS_CONTEXT = re.compile(
@@ -49,7 +49,7 @@ Before = Mapping[str, list[NodePlan]]
 """The sending node of each wire into a node, by the receiver's ID."""
 
 
-class Order:
+class OrderAnalysis:
     """Determines from a plan's wires which switches need not take turns; computed lazily."""
 
     def __init__(self, nodes: Mapping[str, NodePlan]) -> None:
@@ -58,52 +58,52 @@ class Order:
     @cached_property
     def free(self) -> frozenset[str]:
         """Ids of the nodes that need not take turns."""
-        telling = self._telling()
-        if not telling:
+        observable = self._observable()
+        if not observable:
             return frozenset()
         before: dict[str, list[NodePlan]] = defaultdict(list)
         for node in self._nodes.values():
             for wires in node.wires:
                 for id in wires:
                     before[id].append(node)
-        telling = {id for id in telling if not _is_called(id, before)}
-        if any(id not in telling and _lends(node) for id, node in self._nodes.items()):
+        observable = {id for id in observable if not _is_called(id, before)}
+        if any(id not in observable and _lends(node) for id, node in self._nodes.items()):
             return frozenset()
-        first = _first_switch(next(iter(telling)), before) if telling else ""
-        return self._free_from(first, telling, before) if first else frozenset()
+        first = _first_switch(next(iter(observable)), before) if observable else ""
+        return self._free_from(first, observable, before) if first else frozenset()
 
-    def _telling(self) -> set[str]:
+    def _observable(self) -> set[str]:
         """Return the observable nodes behind non-source nodes; none if there are too many."""
-        telling: set[str] = set()
+        observable: set[str] = set()
         for node in self._nodes.values():
             if node.config is None or node.config.spec.hears:
                 return set()
             if node.config.spec.inputs == 0 and not _is_plain(node):
                 continue
             after = {id: self._nodes[id] for wires in node.wires for id in wires}
-            telling.update(
+            observable.update(
                 id for id, each in after.items() if not (any(each.wires) and _is_plain(each))
             )
-            if len(telling) > MOST_TELLING:
+            if len(observable) > MAX_OBSERVABLE:
                 return set()
-        return telling
+        return observable
 
-    def _free_from(self, first: str, telling: set[str], before: Before) -> frozenset[str]:
+    def _free_from(self, first: str, observable: set[str], before: Before) -> frozenset[str]:
         """Return a switch and its plain successors, if all observable nodes are equally far."""
-        free, row, is_told = {first}, {first}, False
+        free, row, is_reached = {first}, {first}, False
         while row:
             after = Counter(id for each in row for wires in self._nodes[each].wires for id in wires)
             if any(count < len(before[id]) for id, count in after.items()) or first in after:
                 return frozenset()  # another path leads there
-            if not telling.isdisjoint(after):
-                if not telling <= after.keys():
+            if not observable.isdisjoint(after):
+                if not observable <= after.keys():
                     return frozenset()
-                is_told = True
+                is_reached = True
             row = set(after)
-            if any(after[id] > 1 for id in row - telling):
+            if any(after[id] > 1 for id in row - observable):
                 return frozenset()
-            free |= row - telling
-        return frozenset(free) if is_told else frozenset()
+            free |= row - observable
+        return frozenset(free) if is_reached else frozenset()
 
 
 def _first_switch(id: str, before: Before) -> str:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 Counts = dict[int, int]
 """For each output, the position of the latest message that was sent for an input."""
 
-MOST_INPUTS = 100_000
+MAX_INPUTS = 100_000
 """Inputs whose count of sent messages is remembered, at least; as many as may wait in a flow."""
 
 
@@ -124,7 +124,7 @@ class PartIds:
             id += self._custody.task_mark(self._node)  # a repeat may be handled at the same time
         counts = self._counters.get(id)
         if counts is None:
-            if len(self._counters) >= MOST_INPUTS:
+            if len(self._counters) >= MAX_INPUTS:
                 self._older, self._counters = self._counters, {}
             counts = self._counters[id] = self._older.get(id, {})
         return counts

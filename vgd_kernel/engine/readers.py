@@ -21,19 +21,19 @@ class Readers:
     def __contains__(self, id: str) -> bool:
         known = self._known.get(id)
         if known is None:
-            known = self._known[id] = self._look(id)
+            known = self._known[id] = self._search(id)
         return known
 
-    def _look(self, id: str) -> bool:
-        found, ahead = {id}, [id]
+    def _search(self, id: str) -> bool:
+        visited, ahead = {id}, [id]
         while ahead:
             next_id = ahead.pop()
             node = self._nodes[next_id]
             if self._known.get(next_id, True) and node.config and node.config.only_reads:
-                behind = {target for wires in node.wires for target in wires} - found
-                found |= behind
+                behind = {target for wires in node.wires for target in wires} - visited
+                visited |= behind
                 ahead += behind
             else:
                 return False
-        self._known |= dict.fromkeys(found, True)
+        self._known |= dict.fromkeys(visited, True)
         return True

@@ -29,7 +29,7 @@ from vgd_kernel.model.status_texts import shown_status
 GRACE_S = 1.0
 """Time for a source that does not report its readiness to fail; a refusal takes milliseconds."""
 
-LONGEST_CAUSE = 2000
+MAX_CAUSE_CHARS = 2000
 """The maximum length of a cause, because workers send their faults with every heartbeat."""
 
 
@@ -182,7 +182,7 @@ class Readiness:
             if node is None or (note := self._hosted.get(id) or self._current(node)) is None:
                 self._notes.pop(id, None)
                 continue
-            kind, cause = note.kind, redact(note.cause)[:LONGEST_CAUSE]
+            kind, cause = note.kind, redact(note.cause)[:MAX_CAUSE_CHARS]
             if kind == "starting" and self._now() - note.since_s > START_LIMIT_S:
                 kind, cause = "not-started", f"it was not ready after {START_LIMIT_S:g} s ({cause})"
             yield Fault(id, node.type, node.name, kind, cause)

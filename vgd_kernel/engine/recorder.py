@@ -13,14 +13,14 @@ from vgd_kernel.engine.context_store import NamedStore
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.engine.hooks import Hooks
 from vgd_kernel.engine.links import LINK_IN
-from vgd_kernel.engine.newest import Newest
+from vgd_kernel.engine.newest import BoundedBuffer
 from vgd_kernel.engine.recording import ContextChange, Delivery, Origin, Recording
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.model.context_backend import ScopeId
 from vgd_kernel.model.hooks import ReceiveEvent, SendEvent
 from vgd_kernel.model.message import UNDEFINED, Message, as_given, clone, clone_value
 
-MOST_ON_THE_WAY = 100_000
+MAX_IN_TRANSIT = 100_000
 """Queued messages whose sender is remembered; older ones are recorded without a sender."""
 
 _numbers = itertools.count()
@@ -49,7 +49,7 @@ class Recorder:
         self._now = clock.now
         self._began_s = clock.now()
         self._started_s = clock.time()
-        self._kept: Newest[Delivery] = Newest(limit)
+        self._deliveries: BoundedBuffer[Delivery] = BoundedBuffer(limit)
         self._arrived = 0
         self._sent: dict[int, tuple[Message, str, int]] = {}
         self._contexts = ContextLog(contexts.stores.values(), self._moment, limit)
@@ -61,9 +61,9 @@ class Recorder:
     @property
     def recording(self) -> Recording:
         """The recording so far."""
-        lost = self._arrived - len(self._kept)
+        lost = self._arrived - len(self._deliveries)
         changes = self._contexts.changes(lost)
-        return Recording(tuple(self._kept), self._started_s, lost, changes)
+        return Recording(tuple(self._deliveries), self._started_s, lost, changes)
 
     def stop(self) -> Recording:
         """Stop recording, if still active, and return the recording."""
@@ -75,7 +75,7 @@ class Recorder:
         return self.recording
 
     def _note_sender(self, event: SendEvent) -> None:
-        if len(self._sent) >= MOST_ON_THE_WAY:
+        if len(self._sent) >= MAX_IN_TRANSIT:
             del self._sent[next(iter(self._sent))]
         self._sent[id(event.msg)] = (event.msg, event.source.id, event.source.port)
 
@@ -90,7 +90,7 @@ class Recorder:
         self._arrived += 1
         origin = self._origin(node, source)
         copy = as_given(clone(msg))
-        self._kept.append(Delivery(time_s, node, origin, source, port, copy), copy)
+        self._deliveries.append(Delivery(time_s, node, origin, source, port, copy), copy)
 
     def _origin(self, node: str, source: str) -> Origin:
         if source:
@@ -124,7 +124,7 @@ class ContextLog:
         self._moment = moment
         self._changes: deque[ContextChange] = deque(maxlen=limit)
         self._known: dict[_Place, Any] = {}
-        self._lent: dict[_Place, None] = {}
+        self._accessed: dict[_Place, None] = {}
         self._running = True
         self._forgets = [self._listen(store) for store in self._stores.values()]
 
@@ -137,8 +137,8 @@ class ContextLog:
 
     def look(self) -> None:
         """Record in-place changes to recently accessed values; called before each delivery."""
-        if self._lent:
-            lent, self._lent = self._lent, {}
+        if self._accessed:
+            lent, self._accessed = self._accessed, {}
             self._compare(lent)
 
     def _compare(self, places: Iterable[_Place]) -> None:
@@ -162,11 +162,11 @@ class ContextLog:
 
     def _note(self, place: _Place, value: Any) -> None:
         store, scope, key = place
-        kept = clone_value(value)
-        self._changes.append(ContextChange(*self._moment(), store, scope, str(key), kept))
+        copy = clone_value(value)
+        self._changes.append(ContextChange(*self._moment(), store, scope, str(key), copy))
         if isinstance(value, (dict, list)):
-            self._known[place] = kept
-            self._lent[place] = None
+            self._known[place] = copy
+            self._accessed[place] = None
         else:
             self._known.pop(place, None)
 
@@ -188,7 +188,7 @@ class ContextLog:
                     self._compare((place,))
                 else:
                     self._known[place] = clone_value(self._value(place))
-                self._lent[place] = None
+                self._accessed[place] = None
             if got_before is not None:
                 got_before(scope, key)
 

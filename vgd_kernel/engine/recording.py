@@ -69,11 +69,11 @@ class ContextChange:
 
     def to_json(self) -> dict[str, Any]:
         """Return a JSON object; without ``value`` when it was deleted."""
-        found = {name: getattr(self, name) for name in ("step", "time_s", "store", "scope", "key")}
+        record = {name: getattr(self, name) for name in ("step", "time_s", "store", "scope", "key")}
         return (
-            found
+            record
             if self.value is UNDEFINED
-            else {**found, "value": to_jsonable(self.value, numbers="marked")}
+            else {**record, "value": to_jsonable(self.value, numbers="marked")}
         )
 
 
@@ -148,8 +148,8 @@ class Recording(Sequence[Delivery]):
 
     def path(self, msgid: str) -> tuple[str, ...]:
         """Return the ids of the nodes that received messages with an id, in order."""
-        found = (each.node for each in self.deliveries if each.msg.get("_msgid") == msgid)
-        return tuple(found)
+        nodes = (each.node for each in self.deliveries if each.msg.get("_msgid") == msgid)
+        return tuple(nodes)
 
     def inputs(self) -> tuple[Delivery, ...]:
         """Return the deliveries from outside: injected messages and the output of sources.
@@ -175,20 +175,20 @@ class Recording(Sequence[Delivery]):
             name: A sentence that says what the flow does.
             inputs: Ids of the nodes whose inputs are given; all when empty.
         """
-        given, before_s, stubs = [], 0.0, {}
+        sends, before_s, stubs = [], 0.0, {}
         for delivery in self.inputs():
             if inputs and delivery.node not in inputs:
                 continue
             if delivery.source:
                 stubs[delivery.source] = ()
             after_s = round(max(0.0, delivery.time_s - before_s), 6)
-            given.append(Given(node=delivery.node, msg=_own(delivery.msg), after_s=after_s))
+            sends.append(Given(node=delivery.node, msg=_own(delivery.msg), after_s=after_s))
             before_s = delivery.time_s
         expect = tuple(
             Expected(node=node, messages=tuple(_own(msg) for msg in self.of(node)))
             for node in outputs
         )
-        return FlowCase(name=name, given=tuple(given), expect=expect, stub=stubs).to_json()
+        return FlowCase(name=name, given=tuple(sends), expect=expect, stub=stubs).to_json()
 
     def to_json(self) -> dict[str, Any]:
         """Return a JSON object; what has no JSON form is described (`to_jsonable`)."""
@@ -230,7 +230,7 @@ class Recording(Sequence[Delivery]):
 
 def _own(msg: Message) -> Message:
     """Return a message as a test case holds it: JSON, without its id."""
-    kept = clone(msg)
-    kept.pop("_msgid", None)
-    found: Message = to_jsonable(kept, numbers="marked")
-    return found
+    copy = clone(msg)
+    copy.pop("_msgid", None)
+    data: Message = to_jsonable(copy, numbers="marked")
+    return data

@@ -11,7 +11,7 @@ from typing import Any
 from vgd_kernel.engine.clock import Clock
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.readiness import Readiness
-from vgd_kernel.engine.routing import MOST_CATCHES, Routing
+from vgd_kernel.engine.routing import MAX_CATCHES, Routing
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.tracer import Tracer
 from vgd_kernel.model.errors import FlowError, Problem, ThrownError
@@ -150,7 +150,7 @@ class Reports:
                 for call in self.caught:
                     call(f"{node}: {text}", msg)
                 return
-            if self.routing.count_catches(node, msg) >= MOST_CATCHES:
+            if self.routing.count_catches(node, msg) >= MAX_CATCHES:
                 for _ in range(self.routing.levels(node)):  # each refuses it
                     self.log(node, "warn", "Message exceeded maximum number of catches", msg)
             for call in self.uncaught:

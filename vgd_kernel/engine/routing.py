@@ -21,7 +21,7 @@ from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.receipts import Receipt, route_behind
 
-MOST_CATCHES = 10
+MAX_CATCHES = 10
 """Node-RED's limit on how often one message may return to the node that failed on it."""
 
 
@@ -58,21 +58,21 @@ class Routing:
         self.receipts = Receipts(nodes)
         for node in nodes.values():
             config = node.plan.config
-            hears = type(config).spec.hears if config is not None else ""
-            if not hears:
+            listens_to = type(config).spec.hears if config is not None else ""
+            if not listens_to:
                 continue
             scope = getattr(config, "scope", None)
-            if hears in ("status", "complete"):
+            if listens_to in ("status", "complete"):
                 scope = _without_wired(scope, node)
             listener = _Listener(node, scope, bool(getattr(config, "uncaught", False)))
-            if hears == "error":
+            if listens_to == "error":
                 self._catches.setdefault(node.plan.container, []).append(listener)
-            elif hears == "status":
+            elif listens_to == "status":
                 self._statuses.setdefault(node.plan.container, []).append(listener)
-            elif hears == "receipt":
+            elif listens_to == "receipt":
                 for id in self.receipts.add(node):
                     self.completes.setdefault(id, [])
-            elif hears == "complete":
+            elif listens_to == "complete":
                 for id in scope if isinstance(scope, (list, tuple)) else ():
                     if _completes_beside(nodes.get(id), node):
                         self.completes.setdefault(id, []).append(node)
@@ -93,9 +93,9 @@ class Routing:
         """Notify the complete nodes that a message was handled."""
         self.receipts.tell(node, msg)
         for listener in self.completes.get(node.id, ()):
-            told = clone(msg)
-            told["complete"] = {"source": node.source()}
-            self._hand(listener, told)
+            completion = clone(msg)
+            completion["complete"] = {"source": node.source()}
+            self._deliver(listener, completion)
 
     def author(self, node: RunningNode) -> RunningNode:
         """Return the node to blame for an error: for a hidden node, the one wired to it."""
@@ -126,11 +126,11 @@ class Routing:
         """
         self.receipts.tell(node, msg, str(details.get("message", "")))
         count = self.count_catches(node, msg)
-        if count >= MOST_CATCHES:
+        if count >= MAX_CATCHES:
             return False
-        told = {"message": "", "source": {**node.source(), "count": count}} | dict(details)
+        error = {"message": "", "source": {**node.source(), "count": count}} | dict(details)
         taken = [
-            any(self._catch(reporter, told, msg, container) for reporter, container in chain)
+            any(self._catch(reporter, error, msg, container) for reporter, container in chain)
             for chain in self._chains(node)
         ]
         return any(taken)
@@ -142,21 +142,21 @@ class Routing:
         msg: Message,
         container: str,
     ) -> bool:
-        handled = uncaught_told = False
-        for listener in self._in_reach(self._catches.get(container, []), reporter):
-            if listener.uncaught and not uncaught_told:
+        handled = uncaught_notified = False
+        for listener in self._in_scope(self._catches.get(container, []), reporter):
+            if listener.uncaught and not uncaught_notified:
                 if handled:
                     continue
-                uncaught_told = True
+                uncaught_notified = True
             caught = _with_payload(clone(msg))
             if "error" in caught:
                 caught["_error"] = caught["error"]
             caught["error"] = {**details, "source": dict(details["source"])}
-            self._hand(listener.node, caught)
+            self._deliver(listener.node, caught)
             handled = True
         return handled
 
-    def _hand(self, listener: RunningNode, msg: Message) -> None:
+    def _deliver(self, listener: RunningNode, msg: Message) -> None:
         """Deliver a message to a listener synchronously, as Node-RED does, adding a missing ID."""
         if not msg.get("_msgid"):
             msg["_msgid"] = self._new_id()
@@ -166,10 +166,10 @@ class Routing:
         """Notify the status nodes of a new status."""
         for chain in self._chains(node):
             for reporter, container in chain:
-                listeners = self._in_reach(self._statuses.get(container, []), reporter)
+                listeners = self._in_scope(self._statuses.get(container, []), reporter)
                 for listener in listeners:
-                    told = {**status, "source": node.source()}
-                    self._hand(listener.node, {"status": told})
+                    report = {**status, "source": node.source()}
+                    self._deliver(listener.node, {"status": report})
                 if listeners or f"{container}:status" in self._nodes:
                     break
 
@@ -191,23 +191,23 @@ class Routing:
             is_instance = around is not None and around.parent is not None
             reporter = self._nodes.get(container) if is_instance else None
 
-    def _in_reach(self, listeners: list[_Listener], reporter: RunningNode) -> list[_Listener]:
+    def _in_scope(self, listeners: list[_Listener], reporter: RunningNode) -> list[_Listener]:
         """Return the listeners whose scope includes a node, nearest group first."""
         around = []
         group = self._flow.groups.get(reporter.group)
         while group is not None and group["id"] not in around:
             around.append(group["id"])
             group = self._flow.groups.get(str(group.get("g") or ""))
-        found = []
+        ranked = []
         for listener in listeners:
             group_id, scope = listener.node.group, listener.scope
             if isinstance(scope, (list, tuple)) and reporter.id not in scope:
                 continue
             if scope == "group" and group_id and group_id not in around:
                 continue
-            found.append((around.index(group_id) if group_id in around else len(around), listener))
-        found.sort(key=lambda item: item[0])
-        return [listener for _, listener in found]
+            ranked.append((around.index(group_id) if group_id in around else len(around), listener))
+        ranked.sort(key=lambda item: item[0])
+        return [listener for _, listener in ranked]
 
 
 def _completes_beside(source: RunningNode | None, listener: RunningNode) -> bool:
@@ -248,14 +248,14 @@ class Receipts:
     def __init__(self, nodes: Mapping[str, RunningNode]) -> None:
         self.is_used = False
         self._nodes = nodes
-        self._hearers: dict[str, list[tuple[RunningNode, bool]]] = {}
+        self._subscribers: dict[str, list[tuple[RunningNode, bool]]] = {}
 
-    def add(self, hearer: RunningNode) -> frozenset[str]:
+    def add(self, subscriber: RunningNode) -> frozenset[str]:
         """Register a node that wants receipts; return the nodes that must report completion."""
         self.is_used = True
-        route = route_behind(hearer.id, self._receivers)
+        route = route_behind(subscriber.id, self._receivers)
         for id in route.nodes:
-            self._hearers.setdefault(id, []).append((hearer, id in route.ends))
+            self._subscribers.setdefault(id, []).append((subscriber, id in route.ends))
         return route.ends
 
     def _receivers(self, id: str) -> list[tuple[str, Node | None]]:
@@ -264,7 +264,7 @@ class Receipts:
 
     def tell(self, node: RunningNode, msg: Message, error: str | None = None) -> None:
         """Send receipts for a message that a node has completed or failed on."""
-        for hearer, is_end in self._hearers.get(node.id, ()):
-            handler: Any = hearer.handler
+        for subscriber, is_end in self._subscribers.get(node.id, ()):
+            handler: Any = subscriber.handler
             if handler is not None and (is_end or error is not None):
                 handler(Receipt(node.id, msg, error))

@@ -21,7 +21,7 @@ from vgd_kernel.engine.burst_end import BurstEnd
 from vgd_kernel.engine.clock import Clock, LoopClock
 from vgd_kernel.engine.closing import close_nodes
 from vgd_kernel.engine.collector import without_collector
-from vgd_kernel.engine.commons import Commons
+from vgd_kernel.engine.commons import SharedRunState
 from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.engine.counters import NodeCounters
@@ -36,14 +36,14 @@ from vgd_kernel.engine.hooks import Hooks
 from vgd_kernel.engine.installation import open_installation
 from vgd_kernel.engine.interception import Interception
 from vgd_kernel.engine.islands import TabEngine
-from vgd_kernel.engine.ledger import Keeper
+from vgd_kernel.engine.ledger import StateKeeper
 from vgd_kernel.engine.limits import Limits
 from vgd_kernel.engine.lineage import Ancestor, Lineage
 from vgd_kernel.engine.links import Answer, Links
 from vgd_kernel.engine.load import Load
 from vgd_kernel.engine.meter import Meter
 from vgd_kernel.engine.metrics import Metrics, NodeMetrics
-from vgd_kernel.engine.order import Order
+from vgd_kernel.engine.order import OrderAnalysis
 from vgd_kernel.engine.readers import Readers
 from vgd_kernel.engine.recorder import Recorder
 from vgd_kernel.engine.repairs import Repairs
@@ -53,7 +53,7 @@ from vgd_kernel.engine.running_node import OutputTap, RunningNode, Tap
 from vgd_kernel.engine.sampling import Sampler
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.starting import Starter
-from vgd_kernel.engine.tally import Tally
+from vgd_kernel.engine.tally import CounterTracker
 from vgd_kernel.engine.timers import Timers
 from vgd_kernel.engine.tracer import Tracer
 from vgd_kernel.engine.watchdog import Watch
@@ -80,7 +80,7 @@ from vgd_kernel.model.python_environment import Installation
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.tracing import Tracing
 
-_LOOK_S = 0.02
+_POLL_S = 0.02
 
 _BATCH = 256
 """The number of IDs generated per batch: 30 ns each, compared with 250 ns one by one."""
@@ -135,7 +135,7 @@ class Run:
         self._world = self._make_world(plan, clock, rng, activity)
         self._world.custody = Custody(self._world, self._starter.owner, self.after_handled)
         self._world.contexts.custody = self.custody
-        self._let_look_in(clock)
+        self._make_observers(clock)
         self._starter.attach(self._world, self._scheduler, self._interception, registry)
         self.debugger.on_paused = self._starter.hosts.watching_changed
         inner = self._world, self._starter, self._scheduler
@@ -190,7 +190,7 @@ class Run:
             run_name=options.name,
             plan=plan,
             readers=Readers(plan.nodes),
-            order=Order(plan.nodes),
+            order=OrderAnalysis(plan.nodes),
             nodes=self._nodes,
             clock=clock,
             rng=rng,
@@ -219,7 +219,7 @@ class Run:
             lineage=self._lineage.of,
         )
 
-    def _let_look_in(self, clock: Clock) -> None:
+    def _make_observers(self, clock: Clock) -> None:
         """Create the hooks, the debugger and the tracer."""
         reports, tracing = self._world.reports, self.options.services.get(Tracing)
         reports.handled = self._lineage.handled
@@ -237,7 +237,7 @@ class Run:
     def start_nodes(self, installation: Installation | None = None) -> None:
         """Start all nodes; those that raise are left out and reported. Called once, by `start`."""
         self._starter.use(installation)
-        self._deployer.tell_bad_configs()
+        self._deployer.report_bad_configs()
         self.tracer.configure()
         self._folder.take(self._world.plan, installation)
         self._has_started = True
@@ -522,7 +522,7 @@ class Run:
     async def wait_started(self) -> None:
         """Wait until every node is ready or has failed; at most `START_LIMIT_S`."""
         while any(fault.kind == "starting" for fault in self.faults()):  # noqa: ASYNC110
-            await asyncio.sleep(_LOOK_S)  # a first message ends a start too, and has no event
+            await asyncio.sleep(_POLL_S)  # a first message ends a start too, and has no event
 
     async def wait_listening(self) -> None:
         """Wait until core nodes in Node-RED's runtime listen; Python's do so at startup."""
@@ -573,7 +573,7 @@ class Run:
         return self._scheduler.handled - self._barriers.passed - self.burst_end.passed
 
     @property
-    def commons(self) -> Commons:
+    def commons(self) -> SharedRunState:
         """The objects, endpoints, streams and cancellable work that the nodes share."""
         return self._world.commons
 
@@ -612,9 +612,9 @@ class Run:
         """Return a preview of a message that a node received recently, or None."""
         return self._metrics.seen_by(id)
 
-    def tally(self) -> Tally:
+    def tally(self) -> CounterTracker:
         """Return a tracker for polling the counters cheaply; close it when done."""
-        return Tally(self._world, self._scheduler, self._starter.owner)
+        return CounterTracker(self._world, self._scheduler, self._starter.owner)
 
     def metrics(
         self,
@@ -701,10 +701,10 @@ class Run:
         await self._starter.hosts.close()
         self._watch.close()
         self._world.activity.settle()
-        await self._keep()
+        await self._persist()
         self._stopped.set()
 
-    async def _keep(self) -> None:
+    async def _persist(self) -> None:
         """Persist the state and the contexts, then close the run's resources."""
         try:
             if self.options.keeper is not None:
@@ -762,7 +762,7 @@ class RunOptions:
     context_stores: Mapping[str, ContextBackend | None] = field(default_factory=dict)
     default_store: str = ""
     snapshot: Mapping[str, Any] | None = None
-    keeper: Keeper | None = None
+    keeper: StateKeeper | None = None
     observer: Callable[[Event], None] | None = None
     one_by_one: bool = False
     counts_by_deploy: bool = True

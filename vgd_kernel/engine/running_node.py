@@ -146,7 +146,7 @@ class RunningNode:
     def inbox_for(self, sender: str) -> Inbox:
         """Return the end of a wire from a node to this one."""
         cls: Any = type(self.plan.config)
-        return SignedInbox(self.inbox, sender) if _knows_senders(cls) else self.inbox
+        return SenderInbox(self.inbox, sender) if _knows_senders(cls) else self.inbox
 
     def receive(self, item: Any) -> None:
         """Handle a message synchronously, without a wire, like Node-RED's ``node.receive``."""
@@ -178,7 +178,7 @@ class RunningNode:
         return f"node {name_and_type(self.display_name, self.type)}"
 
 
-class SignedInbox(Inbox):
+class SenderInbox(Inbox):
     """The end of one wire, which adds the sender's ID to each message.
 
     A node type whose wires have different meanings, such as a join, opts in with ``knows_senders:

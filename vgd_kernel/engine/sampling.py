@@ -28,14 +28,14 @@ from vgd_kernel.model.preview import preview
 INTERVAL_S = 0.01
 """Mean time between two timed chunks: 60 us of work each, so 0.6 % of a core at most."""
 
-MOST_SHARE = 0.005
+MAX_SHARE = 0.005
 """The share of a core that recording samples may use. After nodes have long been idle, their
 samples are out of the CPU caches and cost five times as much."""
 
 _ALL_UNTIL = 256
 """This many first deliveries are all timed, so that a short run has metrics too."""
 
-MOST_TIMED = 64
+MAX_TIMED = 64
 """Deliveries of one chunk that are timed."""
 
 _MEASURED_FIRST = 4
@@ -98,31 +98,31 @@ class Sampler:
         taken: list[tuple[Target, float, int]] = []
         offset = self._rng.randrange(_MEASURED_EACH)
         try:
-            for pair in islice(pairs, MOST_TIMED):
+            for pair in islice(pairs, MAX_TIMED):
                 number = len(taken)
                 size = -1
                 measures = number < _MEASURED_FIRST or number % _MEASURED_EACH == offset
                 if measures and type(pair[1]) is dict:
                     size = estimated_bytes(pair[1])
-                    self._see(*pair)
+                    self._save_preview(*pair)
                 began_s = perf_counter()
                 yield pair
                 taken.append((pair[0], perf_counter() - began_s, size))
         finally:
             began_s = perf_counter()
-            self._keep(taken, handled)
+            self._record(taken, handled)
             if handled >= _ALL_UNTIL:
                 now_s = perf_counter()
-                pause_s = max(INTERVAL_S, (now_s - began_s) / MOST_SHARE)
+                pause_s = max(INTERVAL_S, (now_s - began_s) / MAX_SHARE)
                 self.due_s = now_s + pause_s * (0.5 + self._rng.random())
 
-    def _see(self, target: Target, msg: Any) -> None:
+    def _save_preview(self, target: Target, msg: Any) -> None:
         samples = self._find(target)
         now_s = perf_counter()
         if samples is not None and (samples.seen is None or now_s - samples.seen_s > SEEN_EVERY_S):
             samples.seen, samples.seen_s = preview(msg), now_s
 
-    def _keep(self, taken: list[tuple[Target, float, int]], handled: int) -> None:
+    def _record(self, taken: list[tuple[Target, float, int]], handled: int) -> None:
         if not taken:
             return
         now_handled = handled + len(taken)

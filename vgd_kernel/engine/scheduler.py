@@ -33,7 +33,7 @@ from typing import Any, Protocol
 
 from vgd_kernel.engine.ports import Inbox, Port, Target
 from vgd_kernel.engine.sampling import Sampler
-from vgd_kernel.engine.streams import Stream
+from vgd_kernel.engine.streams import MessageStream
 from vgd_kernel.engine.watchdog import Interrupted, Watch
 from vgd_kernel.model.message import clone
 
@@ -181,8 +181,8 @@ class Scheduler:
         if target != handler:
             return []
         near = queue[position : position + 8 * most]
-        found = (item for each, item in zip(near[::2], near[1::2], strict=True) if each is target)
-        return list(islice(found, most))
+        items = (item for each, item in zip(near[::2], near[1::2], strict=True) if each is target)
+        return list(islice(items, most))
 
     def queue_first(self, target: Target, item: Any) -> None:
         """Put an item at the front of the queue."""
@@ -203,9 +203,9 @@ class Scheduler:
 
     def extract(self, kind: type) -> list[tuple[Target, Any]]:
         """Remove and return the entries whose targets are of a class; between slices."""
-        found = [pair for pair in self.waiting() if isinstance(pair[0], kind)]
-        self.discard([target for target, _ in found])
-        return found
+        pairs = [pair for pair in self.waiting() if isinstance(pair[0], kind)]
+        self.discard([target for target, _ in pairs])
+        return pairs
 
     def current(self) -> tuple[Target, Any] | None:
         """Return the target and item being handled; None between slices."""
@@ -250,11 +250,11 @@ class Scheduler:
         """Return a new output, wired to inputs, that counts from ``sent``."""
         return Port(inboxes, sent, extend=self._extend, new_id=self._new_id)
 
-    def begin(self, stream: Stream) -> None:
+    def begin(self, stream: MessageStream) -> None:
         """Queue the first messages of a stream."""
         self.queue(stream.pairs(self._bounds.chunk))
 
-    def go_on(self, stream: Stream) -> None:
+    def go_on(self, stream: MessageStream) -> None:
         """Queue the next messages of a stream behind what is handled now."""
         position = self._next()
         self._queue[position:position] = stream.pairs(self._bounds.chunk)
@@ -263,12 +263,12 @@ class Scheduler:
         """Expand all queued streams, before the queue is searched or wires change."""
         position = self._next()
         waiting = self._queue[position:]
-        if any(item.__class__ is Stream for item in waiting[1::2]):
+        if any(item.__class__ is MessageStream for item in waiting[1::2]):
             pairs = zip(waiting[::2], waiting[1::2], strict=True)
             self._queue[position:] = [
                 entry
                 for pair in pairs
-                for entry in (pair[1].pairs(None) if pair[1].__class__ is Stream else pair)
+                for entry in (pair[1].pairs(None) if pair[1].__class__ is MessageStream else pair)
             ]
 
     def _next(self) -> int:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from sys import getsizeof
 from typing import Any
 
-LOOKED_AT = 64
+MAX_VISITED = 64
 """The maximum number of values inspected per message; the rest is extrapolated."""
 
 _SAMPLE = 8
@@ -18,7 +18,7 @@ def estimated_bytes(value: Any) -> int:
     Long containers are sampled (`_SAMPLE`), and at most `MAX_VISITED` values are visited. A value
     with ``nbytes`` (NumPy, Arrow, pandas) reports its own size. Shared objects count each time.
     """
-    return int(_estimate(value, [LOOKED_AT]))
+    return int(_estimate(value, [MAX_VISITED]))
 
 
 def _estimate(value: Any, left: list[int]) -> float:

@@ -62,13 +62,13 @@ def _each(kind: str, scopes: Mapping[str, Mapping[Any, Any]]) -> dict[str, Any]:
 
 
 def _plain(where: str, values: Mapping[Any, Any]) -> dict[Any, Any]:
-    kept = {}
+    copies = {}
     for key, value in values.items():
         if is_plain(value):
-            kept[key] = own_value(clone_value(value), zone=None)
+            copies[key] = own_value(clone_value(value), zone=None)
         elif isinstance(value, list) and key == HELD:
-            kept[key] = [clone_value(piece) for piece in value if is_plain(piece)]
-            left_out = len(value) - len(kept[key])
+            copies[key] = [clone_value(piece) for piece in value if is_plain(piece)]
+            left_out = len(value) - len(copies[key])
             logger.warning(
                 "%s: %d buffered messages are not serializable and were omitted", where, left_out
             )
@@ -76,7 +76,7 @@ def _plain(where: str, values: Mapping[Any, Any]) -> dict[Any, Any]:
             logger.warning(
                 "%s: %r is not serializable and was omitted from the snapshot", where, key
             )
-    return kept
+    return copies
 
 
 def is_plain(value: Any, inside: tuple[int, ...] = ()) -> bool:

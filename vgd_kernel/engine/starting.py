@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.engine.closing import close_some
-from vgd_kernel.engine.confining import asked_policy
+from vgd_kernel.engine.confining import flow_policy
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.hosts import Hosts
 from vgd_kernel.engine.installation import check_outsider
@@ -19,7 +19,7 @@ from vgd_kernel.engine.ports import Inbox, Target
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.sampling import Samples
 from vgd_kernel.engine.scheduler import CHUNK, Scheduler
-from vgd_kernel.engine.streams import Stream
+from vgd_kernel.engine.streams import MessageStream
 from vgd_kernel.engine.targets import (
     asynchronous,
     completing,
@@ -46,15 +46,15 @@ from vgd_kernel.model.python_environment import Installation, python_sources
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.status_texts import status_arguments
 
-MOST_APART = 2
+MAX_UNSHARED = 2
 """With more wires than this, several receivers may share one clone."""
 
 _FIELDS = ("fill", "shape", "text")
-LONGEST_TEXT = 32
+MAX_STATUS_CHARS = 32
 """Node-RED's limit on the length of a value that is shown as a status."""
 
 
-class _Late:
+class _LazyStart:
     """A placeholder target that starts its node when the first message arrives."""
 
     __slots__ = ("_starter", "node")
@@ -83,7 +83,7 @@ class Starter:
     def __init__(self, watch: Watch, most_queued: int) -> None:
         """Call `attach` before use."""
         self._watch = watch
-        self._most_queued = most_queued
+        self._max_queued = most_queued
         self._owners: dict[int, RunningNode] = {}
         self._former: dict[RunningNode, Target] = {}
         self.left_out: dict[str, tuple[Problem, ...]] = {}
@@ -105,16 +105,19 @@ class Starter:
         self._scheduler = scheduler
         self.hosts = Hosts(world, registry, lambda: self.hooked, self._python_target)
         self._services: Any = world.services
-        self._judged: object = None
+        self._policy_basis: object = None
         self._matching: tuple[object, bool] = None, False
         self._policy = TRUSTED
 
     def _take_policy(self) -> None:
         """Publish the current plan's policy to nodes; a patched plan keeps the previous one."""
         world = self._world
-        if self._judged is not world.plan.environment:
-            self._judged, platform = world.plan.environment, self._services.get(Policy, TRUSTED)
-            self._policy = asked_policy(world.plan, platform)
+        if self._policy_basis is not world.plan.environment:
+            self._policy_basis, platform = (
+                world.plan.environment,
+                self._services.get(Policy, TRUSTED),
+            )
+            self._policy = flow_policy(world.plan, platform)
             own = ChainMap[type, Any]({Policy: self._policy}, self._services)
             world.services = self._services if self._policy is platform else own
             if self.installation is not None:
@@ -124,11 +127,11 @@ class Starter:
         """Give the nodes that start from now on a Python environment, and release the last one."""
         if self.installation is not None:
             self.installation.release()
-        self.installation, self._judged = installation, None
+        self.installation, self._policy_basis = installation, None
 
     def owner(self, target: Target) -> RunningNode | None:
         """Return the node that a target belongs to."""
-        return target.node if isinstance(target, _Late) else self._owners.get(id(target))
+        return target.node if isinstance(target, _LazyStart) else self._owners.get(id(target))
 
     def _always_returns(self, target: Target) -> bool:
         node = self.owner(target)
@@ -147,7 +150,7 @@ class Starter:
         in_order = tuple(nodes)
         for node in in_order:
             if self._may_wait(node, late):
-                node.target = _Late(self, node)
+                node.target = _LazyStart(self, node)
                 if self.on_connected is not None:
                     self.on_connected(node)
             else:
@@ -160,7 +163,7 @@ class Starter:
                 try:
                     self._begin(node)
                 except Interrupted as error:
-                    self._leave_out(node, (_not_started(node, self._named(node, error)),))
+                    self._leave_out(node, (_not_started(node, self._user_error(node, error)),))
             self.bind(node)
         self._world.reports.started = True
         self._watch.end()
@@ -173,11 +176,11 @@ class Starter:
             return False
         if self.installation is not None and self.installation.failure:
             return False
-        found = known.get(id(config))
-        if found is None:
+        is_lazy = known.get(id(config))
+        if is_lazy is None:
             # a missing library must be reported at the start, not by the first message
-            found = known[id(config)] = not config.spec.modules and config.starts_late()
-        return found and node.id not in self._world.plan.findings
+            is_lazy = known[id(config)] = not config.spec.modules and config.starts_late()
+        return is_lazy and node.id not in self._world.plan.findings
 
     def start_late(self, node: RunningNode) -> None:
         """Start a node whose first message has arrived.
@@ -185,7 +188,7 @@ class Starter:
         Its queued entries stay unchanged and are forwarded by the placeholder, so a burst of
         100,000 messages that starts 1,000 nodes is not scanned 1,000 times.
         """
-        if node.target.__class__ is _Late:
+        if node.target.__class__ is _LazyStart:
             node.target = None
             self.connect(node)
             self._begin(node)
@@ -222,7 +225,7 @@ class Starter:
         if self.on_connected is not None:
             self.on_connected(node)
 
-    def share_anew(self, rewired: Iterable[RunningNode]) -> None:
+    def reshare_clones(self, rewired: Iterable[RunningNode]) -> None:
         """Recompute which receivers share clones; queued messages stop being shared."""
         if self._fanning:
             self._scheduler.part()
@@ -232,7 +235,7 @@ class Starter:
     def _share(self, node: RunningNode) -> None:
         readers = self._world.readers
         for port, wires in zip(node.ports, node.plan.wires, strict=False):
-            if len(wires) > MOST_APART:
+            if len(wires) > MAX_UNSHARED:
                 self._fanning.add(node)
                 dead_ends = [False] * (len(port.inboxes) - len(wires))
                 port.share([id in readers for id in wires[1:]] + dead_ends)
@@ -281,10 +284,10 @@ class Starter:
         if receive is ignore:
             return ignore  # as in Node-RED, a node without a handler never completes
         if getattr(config, "takes_turns", False) and self._takes_turns(node):
-            receive = in_turns(node, receive, self._world, self._most_queued)
-        heard = node.id in self._world.reports.routing.completes
+            receive = in_turns(node, receive, self._world, self._max_queued)
+        has_listener = node.id in self._world.reports.routing.completes
         done = None
-        if heard and not getattr(config, "defers_done", False) and node.type != STATUS_TYPE:
+        if has_listener and not getattr(config, "defers_done", False) and node.type != STATUS_TYPE:
             done = NodeContext(self._world, node).done
         if isinstance(receive, Pipeline):
             return pipelined(node, receive, self._world, done)
@@ -302,7 +305,7 @@ class Starter:
 
     def renew(self, node: RunningNode) -> None:
         """Rewrap a running node's handler after its complete nodes have changed."""
-        if node.target is not None and node.target.__class__ is not _Late:
+        if node.target is not None and node.target.__class__ is not _LazyStart:
             node.target = self._target(node)
             self.bind(node)
 
@@ -310,7 +313,7 @@ class Starter:
         """Bind a node's inbox to its taps and its target."""
         bound = self._bound(node)
         self._owners.pop(id(node.inbox.target), None)
-        if bound.__class__ is not _Late:
+        if bound.__class__ is not _LazyStart:
             self._owners[id(bound)] = node
         node.inbox.bind(bound)
         self.hosts.watching_changed()
@@ -363,7 +366,9 @@ class Starter:
                 port.observer.sent((msg,))  # the last of a burst
             return
         new_ids = self._world.new_ids()
-        self._scheduler.begin(Stream(msgs, port, self.fire(node), new_ids, self._scheduler.go_on))
+        self._scheduler.begin(
+            MessageStream(msgs, port, self.fire(node), new_ids, self._scheduler.go_on)
+        )
 
     async def stop(self, nodes: Collection[RunningNode]) -> None:
         """Stop some nodes while the others keep running, and drop their queued messages.
@@ -415,15 +420,15 @@ class Starter:
         node = self.owner(target)
         assert node is not None  # it was bound
         msg = item if isinstance(item, dict) else None
-        self._world.reports.error(node, self._named(node, error), msg)
+        self._world.reports.error(node, self._user_error(node, error), msg)
 
-    def _named(self, node: RunningNode, error: BaseException) -> BaseException:
+    def _user_error(self, node: RunningNode, error: BaseException) -> BaseException:
         """Convert a watchdog interruption into an error for the flow's author."""
         if not isinstance(error, Interrupted):
             return error
         if self._watch.flooded:
             return QueueFullError(
-                f"{node} queued more than {self._most_queued:,} messages without returning and "
+                f"{node} queued more than {self._max_queued:,} messages without returning and "
                 "was interrupted. Check for a loop around its send call."
             )
         return NodeTimeoutError(
@@ -463,8 +468,8 @@ def subflow_status(instance: Context) -> Callable[[Message], None]:
             shown = payload
         elif payload is not UNDEFINED:
             text = inspect(payload)
-            cut = len(text) > LONGEST_TEXT
-            shown = {"text": f"{text[:LONGEST_TEXT]}..." if cut else text}
+            cut = len(text) > MAX_STATUS_CHARS
+            shown = {"text": f"{text[:MAX_STATUS_CHARS]}..." if cut else text}
         elif isinstance(status, dict):
             shown = status
         else:

@@ -15,7 +15,7 @@ from vgd_kernel.engine.ports import Inbox, Port
 from vgd_kernel.model.message import Message
 
 
-class Stream:
+class MessageStream:
     """The unsent remainder of a stream; a queue entry that is called like a timer."""
 
     __slots__ = (
@@ -38,7 +38,7 @@ class Stream:
         port: Port,
         fire: Inbox,
         new_ids: Callable[[int], list[str]],
-        queue_next: Callable[[Stream], None],
+        queue_next: Callable[[MessageStream], None],
     ) -> None:
         """Wrap messages that have not been sent yet.
 

@@ -18,11 +18,11 @@ from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.world import World
 
-LOOKS_A_ROUND = 20
+POLLS_PER_ROUND = 20
 """The number of polls in which every node is checked once: a second of live frames."""
 
 
-class Tally:
+class CounterTracker:
     """Tracks the counters of all nodes, at a cost proportional to the activity between polls.
 
     The scheduler reports which nodes ran. A received count is the sum over incoming wires, so a
@@ -49,17 +49,17 @@ class Tally:
         self._deliveries = 0
         self.counts: dict[str, NodeCounters] = {}
         self.examined = 0
-        scheduler.listen(self._hear)
+        scheduler.listen(self._on_slice)
 
     def close(self) -> None:
-        self._scheduler.forget(self._hear)
+        self._scheduler.forget(self._on_slice)
 
     def look(self) -> set[str]:
         """Update `counts`; return the IDs of the nodes whose counters changed."""
         nodes, counts = self._world.nodes, self.counts
         whole = self._plan is not self._world.plan
         if whole:
-            self._learn()
+            self._index_wires()
         whole = whole or self._deliveries >= len(nodes)
         due = list(nodes if whole else chain(self._handled, self._next_of_round()))
         self._handled.clear()
@@ -80,14 +80,14 @@ class Tally:
                 due.extend(source.id for source, _ in self._sources[node.id])
         return changed
 
-    def _hear(self, targets: Iterable[Target], count: int) -> None:
+    def _on_slice(self, targets: Iterable[Target], count: int) -> None:
         """Record which nodes ran, unless there were more deliveries than nodes."""
         self._deliveries += count
         if self._deliveries < len(self._world.nodes):
             owners = map(self._owner, targets)
             self._handled.update((node.id, None) for node in owners if node is not None)
 
-    def _learn(self) -> None:
+    def _index_wires(self) -> None:
         """Index the wires of a new plan."""
         self._plan, nodes = self._world.plan, self._world.nodes
         self._sources = {id: [] for id in nodes}
@@ -99,7 +99,7 @@ class Tally:
             del self.counts[id]
 
     def _next_of_round(self) -> list[str]:
-        size = -(-len(self._world.nodes) // LOOKS_A_ROUND)
+        size = -(-len(self._world.nodes) // POLLS_PER_ROUND)
         if not self._round:
             self._round = list(self._world.nodes)
         part = list(islice(reversed(self._round), size))

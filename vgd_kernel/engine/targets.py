@@ -16,7 +16,7 @@ from typing import Any
 from vgd_kernel.engine.lineage import handling
 from vgd_kernel.engine.ports import Target
 from vgd_kernel.engine.running_node import RunningNode, Tap
-from vgd_kernel.engine.timers import Soon
+from vgd_kernel.engine.timers import QueuedCall
 from vgd_kernel.engine.world import World
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.events import StatusChanged, StatusFill
@@ -272,7 +272,7 @@ def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Tar
         else:
             busy = False
 
-    turn = Soon(go_on, ())
+    turn = QueuedCall(go_on, ())
 
     def take(msg: Any) -> None:
         nonlocal busy

@@ -13,16 +13,16 @@ from typing import Any
 from weakref import WeakValueDictionary
 
 from vgd_kernel.engine.activity import Activity
-from vgd_kernel.engine.clock import FEW, Clock, TimerHandle
+from vgd_kernel.engine.clock import MAX_CANCELED, Clock, TimerHandle
 from vgd_kernel.engine.ports import Inbox
 
-SHORTEST_INTERVAL_S = 0.001
+MIN_INTERVAL_S = 0.001
 """As in JavaScript: an interval of 0 would starve everything else."""
 
-LONGEST_WAIT_S = 300.0
+MAX_WAIT_S = 300.0
 """Wall-clock waits are split into steps, so that a change of the system time is noticed."""
 
-MOST_AT_ONCE = 24
+MAX_BATCH = 24
 """The number of timers that fire together. The rest fire once these are handled, so a thousand
 flows do not all wait for each other: 0.5 ms (p99) instead of 3. Fewer need more loop iterations."""
 
@@ -78,7 +78,7 @@ class NodeTimer:
         self._timers.remove(self)
 
 
-class Soon:
+class QueuedCall:
     """A call that is queued directly, without a timer."""
 
     __slots__ = ("args", "call", "cancelled", "waits")
@@ -90,7 +90,7 @@ class Soon:
         self.waits = True
 
 
-def run_timer(timer: NodeTimer | IntervalTimer | Soon) -> None:
+def run_timer(timer: NodeTimer | IntervalTimer | QueuedCall) -> None:
     """Make the call of a queued timer."""
     timer.waits = False
     if not timer.cancelled:
@@ -128,7 +128,7 @@ class Timers:
         self, inbox: Inbox, interval_s: float, call: Callable[..., Any], args: Any
     ) -> IntervalTimer:
         """Fire repeatedly; a late firing does not delay the following ones."""
-        length_s = max(SHORTEST_INTERVAL_S, interval_s)
+        length_s = max(MIN_INTERVAL_S, interval_s)
         interval = self._intervals.get(length_s)
         if interval is None:
             interval = Interval(length_s, self.clock, self._queue, self.remove)
@@ -149,7 +149,7 @@ class Timers:
         due_s = when(self.clock.time())
 
         def arm(timer: NodeTimer) -> None:
-            wait_s = min(LONGEST_WAIT_S, max(0.0, due_s - self.clock.time()))
+            wait_s = min(MAX_WAIT_S, max(0.0, due_s - self.clock.time()))
             self._arm(timer, self.clock.now() + wait_s)
 
         def rearm(timer: NodeTimer) -> bool:
@@ -259,7 +259,7 @@ class Interval:
         now_s = max(self._clock.now(), self._alarm_s)  # a loop timer may fire slightly early
         due: list[Any] = []
         is_late = False
-        for _ in repeat(None, MOST_AT_ONCE):
+        for _ in repeat(None, MAX_BATCH):
             timer = line[0]
             due_s = timer.due_s
             if due_s > now_s:
@@ -291,7 +291,7 @@ class Interval:
         self._cancelled += 1
         if self._cancelled == len(self._line):
             self._line.clear()
-        elif self._cancelled > FEW and 2 * self._cancelled > len(self._line):
+        elif self._cancelled > MAX_CANCELED and 2 * self._cancelled > len(self._line):
             self._line = deque(timer for timer in self._line if not timer.cancelled)
         else:
             return

@@ -26,10 +26,10 @@ from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.trace_context import TRACE_KEY, TraceContext
 from vgd_kernel.model.tracing import Span, Tracing
 
-KEPT_SPANS = 20_000
+MAX_SPANS = 20_000
 """About 10 MB."""
 
-MOST_REMEMBERED = 2000
+MAX_REMEMBERED = 2000
 """Spans that are open, and those whose node may still send something for their message."""
 
 FOLLOWED_PER_S = 200
@@ -69,7 +69,7 @@ class Tracer:
         self._clock = clock
         self._changed = changed
         self._rng = random.Random()  # noqa: S311 - ids of spans; not the program's own numbers
-        self._spans: deque[Span] = deque(maxlen=KEPT_SPANS)
+        self._spans: deque[Span] = deque(maxlen=MAX_SPANS)
         self._running: Span | None = None
         self._open: dict[tuple[str, int], tuple[Span, float, Message]] = {}
         self._recent: dict[tuple[str, str], Span] = {}
@@ -98,12 +98,12 @@ class Tracer:
         """Record messages that are already traced, for at least ``duration_s``."""
         self._awake_until_s = max(self._awake_until_s, self._clock.now() + duration_s)
         if self._awake is None:
-            self._awake = self._clock.call_at(self._awake_until_s, self._doze)
+            self._awake = self._clock.call_at(self._awake_until_s, self._expire)
             self.configure()
 
-    def _doze(self) -> None:
+    def _expire(self) -> None:
         if self._clock.now() < self._awake_until_s:
-            self._awake = self._clock.call_at(self._awake_until_s, self._doze)
+            self._awake = self._clock.call_at(self._awake_until_s, self._expire)
         else:
             self._awake = None
             self.configure()
@@ -290,5 +290,5 @@ def _is_source(node: RunningNode) -> bool:
 
 def _remember(newest: dict[Any, Any], key: Any, value: Any) -> None:
     newest[key] = value
-    if len(newest) > MOST_REMEMBERED:
+    if len(newest) > MAX_REMEMBERED:
         del newest[next(iter(newest))]

@@ -38,10 +38,10 @@ _set_exception = ctypes.pythonapi.PyThreadState_SetAsyncExc
 _set_exception.argtypes = (ctypes.c_ulong, ctypes.py_object)
 _set_exception.restype = ctypes.c_int
 
-LOOKS_PER_LIMIT = 10
+CHECKS_PER_LIMIT = 10
 """Checks per time limit, which makes the limit accurate to 10 %."""
 
-SHORTEST_LOOK_S, LONGEST_LOOK_S = 0.01, 0.1
+MIN_CHECK_S, MAX_CHECK_S = 0.01, 0.1
 """Bounds of the check interval. A check costs 2 us and one thread switch. In the longest interval,
 a handler can queue about a million messages."""
 
@@ -199,8 +199,8 @@ class _Watchdog:
         if self.is_resting and not any(watch.running for watch in watches):
             return REST_S
         self.is_resting = False
-        shortest_s = min(watch.limit_s or LONGEST_LOOK_S for watch in watches)
-        return min(LONGEST_LOOK_S, max(SHORTEST_LOOK_S, shortest_s / LOOKS_PER_LIMIT))
+        shortest_s = min(watch.limit_s or MAX_CHECK_S for watch in watches)
+        return min(MAX_CHECK_S, max(MIN_CHECK_S, shortest_s / CHECKS_PER_LIMIT))
 
 
 _watchdog = _Watchdog()

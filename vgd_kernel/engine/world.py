@@ -15,14 +15,14 @@ from typing import Any
 
 from vgd_kernel.engine.activity import Activity
 from vgd_kernel.engine.clock import Clock
-from vgd_kernel.engine.commons import Commons
+from vgd_kernel.engine.commons import SharedRunState
 from vgd_kernel.engine.compile import Plan
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.engine.custody import Custody
 from vgd_kernel.engine.limits import Limits
 from vgd_kernel.engine.lineage import Ancestor
 from vgd_kernel.engine.links import Links
-from vgd_kernel.engine.order import Order
+from vgd_kernel.engine.order import OrderAnalysis
 from vgd_kernel.engine.ports import Inbox
 from vgd_kernel.engine.readers import Readers
 from vgd_kernel.engine.reports import Reports
@@ -65,7 +65,7 @@ class World:
     run_id: str
     plan: Plan
     readers: Readers
-    order: Order
+    order: OrderAnalysis
     nodes: dict[str, RunningNode]
     clock: Clock
     rng: random.Random
@@ -87,6 +87,6 @@ class World:
     closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     run_closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     custody: Custody = field(init=False)
-    commons: Commons = field(default_factory=Commons)
+    commons: SharedRunState = field(default_factory=SharedRunState)
     witnesses: dict[str, Witness] = field(default_factory=dict)
     hooks_read_payloads: Callable[[], bool] = bool

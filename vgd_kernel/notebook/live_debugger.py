@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from vgd_kernel.engine.breakpoints import Breakpoint, Held
+from vgd_kernel.engine.breakpoints import Breakpoint, HeldMessage
 from vgd_kernel.engine.debugger import Debugger
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.message import Message
@@ -28,7 +28,7 @@ class LiveDebugger:
         """The breakpoints, in order."""
         return engine_loop().call(lambda: self._debugger.breakpoints)
 
-    def held(self) -> tuple[Held, ...]:
+    def held(self) -> tuple[HeldMessage, ...]:
         """Return the paused messages, oldest first."""
         return engine_loop().call(self._debugger.held)
 

@@ -22,7 +22,7 @@ from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.lineage import Ancestor
 from vgd_kernel.engine.live import FRAMES_PER_SECOND
 from vgd_kernel.engine.metrics import NodeMetrics
-from vgd_kernel.engine.newest import Newest
+from vgd_kernel.engine.newest import BoundedBuffer
 from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
@@ -90,7 +90,7 @@ class LiveRun(ExtendedRun):
     inspection: Inspection
 
     def __init__(
-        self, document: FlowDocument, run: Run, kept: Newest[Event], inspection: Inspection
+        self, document: FlowDocument, run: Run, kept: BoundedBuffer[Event], inspection: Inspection
     ) -> None:
         """Wrap a run that was started on the engine's loop; see `LiveRun.start`."""
         self.document = document
@@ -103,7 +103,7 @@ class LiveRun(ExtendedRun):
         self._running = True
         self._pump: asyncio.Task[None] | None = None
         self._on_stop: Callable[[], None] | None = None
-        self._tapped: dict[str | None, Newest[Message]] = {}
+        self._tapped: dict[str | None, BoundedBuffer[Message]] = {}
         self._listeners: list[tuple[str | None, Listener]] = []
         self._calls = Calls(document, run)
         self._outcome = JobFlow()
@@ -134,7 +134,7 @@ class LiveRun(ExtendedRun):
             FlowInvalidError: A node's config is invalid or, with ``strict``, any part of the flow
                 cannot run.
         """
-        kept: Newest[Event] = Newest(KEPT)
+        kept: BoundedBuffer[Event] = BoundedBuffer(KEPT)
         outcome = JobFlow()
 
         def keep(event: Event) -> None:
@@ -405,7 +405,7 @@ class LiveRun(ExtendedRun):
 
     def _tap(self, id: str) -> None:
         if id not in self._tapped:
-            kept = self._tapped[id] = Newest(KEPT)
+            kept = self._tapped[id] = BoundedBuffer(KEPT)
 
             def take(msg: Message) -> None:
                 copy = as_given(clone(msg))

@@ -16,7 +16,7 @@ from collections.abc import (
 from types import CellType
 from typing import Any, TypeVar
 
-from vgd_kernel.engine.commons import Commons, Cooperating
+from vgd_kernel.engine.commons import CooperationMixin, SharedRunState
 from vgd_kernel.engine.context_store import NamedStore, ScopeStore
 from vgd_kernel.engine.emit import make_emit
 from vgd_kernel.engine.ports import Inbox, Port, Target
@@ -40,7 +40,7 @@ from vgd_kernel.testing.engines import engines
 ServiceT = TypeVar("ServiceT")
 
 
-class FakeContext(Cooperating):
+class FakeContext(CooperationMixin):
     """A `Context` for tests of one node's handler.
 
     Attributes:
@@ -116,10 +116,10 @@ class FakeContext(Cooperating):
         self._room.set()
         self._room_listeners: list[Callable[[bool], None]] = []
         self._link_return: Callable[[str, Message], None] | None = None
-        self._commons = Commons()
+        self._commons = SharedRunState()
 
     @property
-    def commons(self) -> Commons:
+    def commons(self) -> SharedRunState:
         """What the node shares and offers; put into its ``shared`` what others share."""
         return self._commons
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import vgd_kernel.services.mesh.mdns
 import vgd_kernel.services.mesh.node  # noqa: F401 - imports are not the time of discovery
 from vgd_kernel.services.mesh.config import MeshSettings
-from vgd_kernel.services.mesh.gossip import Rumour
+from vgd_kernel.services.mesh.gossip import Rumor
 from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
 from vgd_kernel.services.mesh.opening import open_mesh
 from vgd_kernel.services.security.identity import Identity
@@ -42,7 +42,7 @@ async def gossip(first: str, count: str, pace: str, *seed: str) -> None:
     alive: dict[str, set[str]] = {}
     deaths: dict[str, int] = {}
 
-    def hear(own: str, rumour: Rumour) -> None:
+    def hear(own: str, rumour: Rumor) -> None:
         if rumour.seems_alive:
             alive[own].add(rumour.id)
         else:

@@ -6,7 +6,7 @@ import contextlib
 from waiting import until
 
 from vgd_kernel.services.mesh.config import MeshSettings, split_address
-from vgd_kernel.services.mesh.connection import Stream
+from vgd_kernel.services.mesh.connection import MeshStream
 from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
 from vgd_kernel.services.mesh.listener import Listener
 from vgd_kernel.services.mesh.node import Mesh
@@ -96,7 +96,7 @@ class Cable:
 
     async def _join(self, near):
         with contextlib.suppress(OSError):
-            far = Stream(*await asyncio.open_connection(*self._target))
+            far = MeshStream(*await asyncio.open_connection(*self._target))
             try:
                 await asyncio.gather(self._pass_on(near, far), self._pass_on(far, near))
             finally:

@@ -13,8 +13,8 @@ from scripted_nodes import core, function, guest, python
 from waiting import until
 
 from vgd_kernel.engine.compile import compile_flow
-from vgd_kernel.engine.islands import Promises, find_islands
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.islands import Guarantees, find_islands
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.engine.live import LiveFrames
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.flow import FlowDocument
@@ -47,15 +47,15 @@ async def test_what_shares_with_an_island_joins_it_and_what_is_promised_stays(pa
         function("apart", "flow.get('a')", z="alone"),
     ]
     plan = compile_flow(FlowDocument(entries), palette.registry, {})
-    islands = find_islands(plan, Promises())
+    islands = find_islands(plan, Guarantees())
     assert islands.hosted == {"g", "wait", "away", "here", "pub", "sub", "reads"}
     engines = islands.engines(plan)
     assert [engines[id].engine for id in tabs] == [*["node-red"] * 4, "python"]
     assert 'a link with the tab "Home"' in engines["linked"].reason
-    assert find_islands(plan, Promises(is_deployed=True)).hosted == {"g", "away", "here", "reads"}
-    assert find_islands(plan, Promises(is_confined=True)).hosted == {"g"}
-    assert "reads" not in find_islands(plan, Promises(guards_code=True)).hosted
-    demanded = find_islands(plan, Promises(), lambda entry: "Why." * (entry["id"] == "apart"))
+    assert find_islands(plan, Guarantees(is_deployed=True)).hosted == {"g", "away", "here", "reads"}
+    assert find_islands(plan, Guarantees(is_confined=True)).hosted == {"g"}
+    assert "reads" not in find_islands(plan, Guarantees(guards_code=True)).hosted
+    demanded = find_islands(plan, Guarantees(), lambda entry: "Why." * (entry["id"] == "apart"))
     assert demanded.reasons["alone"] == "Why."
 
 
@@ -125,7 +125,7 @@ async def test_the_canvas_sees_wires_that_stay_in_node_js(palette):
     retention.policy = "first"
     async with palette.run(entries, prepare=retention.prepare) as flow:
         run, tapped = flow.run, []
-        frames = LiveFrames(run, KeptValues())
+        frames = LiveFrames(run, ValueCache())
         assert frames.next_frame()["engines"]["t"]["engine"] == "node-red"
         untap = run.tap("last", tapped.append)
         run.inject("press", {})

@@ -15,7 +15,7 @@ from vgd_kernel.features.deployments.worker.meshing import WorkerMesh
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.mesh.config import MeshSettings
-from vgd_kernel.services.mesh.mdns import find_doors
+from vgd_kernel.services.mesh.mdns import find_join_ports
 from vgd_kernel.services.mesh.opening import open_mesh
 
 pytestmark = pytest.mark.asyncio
@@ -38,7 +38,9 @@ async def test_a_worker_without_an_address_follows_whichever_server_leads(tmp_pa
                     assert cards[-1] == CARD
                     if name == "first":
                         fingerprint = identity.authority.fingerprint(SHA256())
-                        assert await find_doors(fingerprint, HERE, limit_s=60) == [f"{HERE}:4711"]
+                        assert await find_join_ports(fingerprint, HERE, limit_s=60) == [
+                            f"{HERE}:4711"
+                        ]
                 cards.clear()
             other = await make("other", via=worker.mesh, mesh_pace="wan")
             await until(lambda: worker.mesh.id in other.roster.rumours and other.members())

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.engine.ledger import Ledger
+from vgd_kernel.engine.ledger import ChangeTracker
 from vgd_kernel.model import UNDEFINED, FlowDocument, installed
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.nodes.function._javascript.border import Border
@@ -149,7 +149,7 @@ async def test_every_reader_sees_every_change_of_every_writer(seed: int, tmp_pat
     models = {place: table(40) for place in places}
     async with running(*actors, translated, context_stores=stores) as flow:
         contexts, saved = flow.run.contexts, {}
-        ledger = Ledger(contexts, encode, {})
+        ledger = ChangeTracker(contexts, encode, {})
         for scope, key, store in places:
             contexts.store(scope, "", "t").set(key, table(40), store)
         for number in range(700):

@@ -6,7 +6,7 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.inspection.values import value_questions
 
@@ -15,7 +15,7 @@ PNG = bytes.fromhex("89504e470d0a1a0a") + b"rest"
 
 @pytest.fixture
 def values():
-    return KeptValues()
+    return ValueCache()
 
 
 @pytest.fixture

@@ -9,9 +9,9 @@ from waiting import until
 
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.mesh import node, paths, scout
-from vgd_kernel.services.mesh.connection import MOST_BYTES
+from vgd_kernel.services.mesh.connection import MAX_BYTES
 from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
-from vgd_kernel.services.mesh.scout import NOTED
+from vgd_kernel.services.mesh.scout import MEMBERS_FILE
 from vgd_kernel.services.security.authority import Authority
 
 pytestmark = pytest.mark.asyncio
@@ -28,7 +28,7 @@ async def test_one_bootstrap_address_makes_all_known_and_a_crash_is_noticed(tmp_
         changes = []
         b.subscribe(lambda: changes.append(names(b)))
         await until(lambda: changes[-1:] == [["a", "c"]])
-        await until(lambda: c.id in b.roster.rumours)
+        await until(lambda: c.id in b.roster.rumors)
         await make.end(c)
         await until(lambda: changes[-1] == ["a"])
         with pytest.raises(PeerError, match="c is not a reachable member"):
@@ -45,7 +45,7 @@ async def test_a_member_that_starts_anew_finds_those_that_it_has_noted(tmp_path)
     async with meshes(tmp_path) as make:
         a = await make("a")
         b = await make("b", via=a)
-        await until((b.identity.folder / NOTED).exists)
+        await until((b.identity.folder / MEMBERS_FILE).exists)
         await make.end(b)
         b = await make("b", identity=b.identity)
         await until(lambda: names(b) == ["a"])
@@ -58,12 +58,12 @@ async def test_a_request_carries_the_name_of_the_certificate_and_errors_come_bac
         a.handle("echo", echo)
         a.handle("secret", echo, roles=("server",))
         a.handle("never", lambda *_: asyncio.Event().wait())
-        await until(lambda: a.id in b.roster.rumours and names(b))
+        await until(lambda: a.id in b.roster.rumors and names(b))
         assert await b.request("a", "echo", {"x": b"\0"}) == ["b", {"x": b"\0"}]
         for topic, body, reason in (
             ("secret", None, "the worker b does not have the required role server"),
             ("other", None, "does not support that topic"),
-            ("echo", bytes(MOST_BYTES), "limit of 16,777,216"),
+            ("echo", bytes(MAX_BYTES), "limit of 16,777,216"),
             ("echo", object(), "cannot send this"),
         ):
             with pytest.raises(PeerError, match=reason):
@@ -81,7 +81,7 @@ async def test_requests_go_through_a_third_member_until_the_direct_path_is_back(
         c = await make("c", mesh_pace="wan")
         a, b = await make("a", via=c, mesh_pace="wan"), await make("b", via=c, mesh_pace="wan")
         b.handle("echo", echo)
-        await until(lambda: b.id in a.roster.rumours and names(a) == ["b", "c"])
+        await until(lambda: b.id in a.roster.rumors and names(a) == ["b", "c"])
         async with Cable(b.greeting.address) as cable:
             cable.cut()
             lay(cable, a, b)

@@ -179,7 +179,7 @@ async def join(
             f"Invalid join token {invitation!r}. Use TOKEN@HOST:PORT, as printed by `vgd ca token`."
         )
     digest = hashlib.sha256(secret).hexdigest().encode()
-    # named after the hardware, so that copies of a disk with an unfinished join share no key
+    # named after the hardware, so that replicas of a disk with an unfinished join share no key
     pending = folder / f"pending-{fingerprint_of(folder / digest.decode())}.pem"
     if (folder / KEY).exists() and not pending.exists():
         found = Identity(folder)
@@ -280,9 +280,9 @@ async def _find_door(fingerprint: bytes, host: str) -> str:
     """Return the address of an authority's enrollment endpoint, discovered by mDNS."""
     doors, cause = [], "No server for this token was found on this network"
     try:
-        from vgd_kernel.services.mesh.mdns import find_doors
+        from vgd_kernel.services.mesh.mdns import find_join_ports
 
-        doors = await find_doors(fingerprint, host)
+        doors = await find_join_ports(fingerprint, host)
     except (ModuleNotFoundError, OSError) as error:
         cause = f"mDNS is unavailable ({error})"
     if not doors:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NoReturn
 
-from vgd_kernel.engine.ledger import MOST_BYTES, Key
+from vgd_kernel.engine.ledger import MAX_BYTES, Key
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.holding import placeholder
 from vgd_kernel.services.contexts.encoding import encode
@@ -22,7 +22,7 @@ def encode_piece(piece: Any) -> bytes:
         ValueError: It cannot be serialized for a wire either, or is too large.
     """
     try:
-        parcel = Packer(_no_response, MOST_BYTES).pack(piece)
+        parcel = Packer(_no_response, MAX_BYTES).pack(piece)
     except MessageError as error:
         raise ValueError(error.problem or str(error)) from None
     return encode({_MARK: [join([parcel]), *map(bytes, parcel[1:])]})

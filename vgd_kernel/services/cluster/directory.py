@@ -28,7 +28,7 @@ class Directory(Protocol):
         """Report all cards now and whenever they may have changed, until canceled."""
 
 
-class Sightings:
+class CardMerger:
     """Merges the cards of several directories into one callback."""
 
     def __init__(self, on_cards: OnCards) -> None:

@@ -84,7 +84,7 @@ class Membership:
         while True:
             security = self._security()
             is_valid = self._identity is None or not self._own_problem()
-            if (not is_valid or await self._reachable()) and await self._welcome(security):
+            if (not is_valid or await self._reachable()) and await self._is_trusted(security):
                 try:
                     await self._join(distributed, security)
                 except (OSError, ValueError, RuntimeError, TimeoutError) as error:
@@ -116,7 +116,7 @@ class Membership:
 
         return dask_security(self._identity)
 
-    async def _welcome(self, security: Any) -> bool:
+    async def _is_trusted(self, security: Any) -> bool:
         """Check that both sides accept each other's certificate; Dask would not log the cause."""
         if self._identity is None:
             return True

@@ -22,7 +22,7 @@ from typing import Any
 from vgd_kernel.engine.committed import CommittedStore
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.engine.custody import Custody
-from vgd_kernel.engine.ledger import MOST_BYTES, Key, Ledger, OversizeError, to_snapshot
+from vgd_kernel.engine.ledger import MAX_BYTES, ChangeTracker, Key, OversizeError, to_snapshot
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.replicated import REPLICATED
 from vgd_kernel.services.contexts.encoding import decode, encode
@@ -112,7 +112,7 @@ class StateKeeper:
             stored: Tells, after a short wait at most, whether all that was written survives a
                 crash; needed where ``write`` does not ensure that.
             can_store: Tells whether a write could be made safe now.
-            encode_piece: See `Ledger`.
+            encode_piece: See `ChangeTracker`.
         """
         self._kept = kept
         self._write = write
@@ -129,7 +129,7 @@ class StateKeeper:
         self._interval_s = interval_s
         self._volatile = tuple(volatile)
         self._tell = tell
-        self._ledger: Ledger | None = None
+        self._ledger: ChangeTracker | None = None
         self._contexts: Contexts | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._writing: asyncio.Future[None] | None = None
@@ -160,8 +160,8 @@ class StateKeeper:
             store.save, self._store = self._commit, store
         self._later(self._interval_s)
 
-    def _open(self, contexts: Contexts, kept: Mapping[Key, bytes]) -> Ledger:
-        return Ledger(
+    def _open(self, contexts: Contexts, kept: Mapping[Key, bytes]) -> ChangeTracker:
+        return ChangeTracker(
             contexts,
             _encode,
             kept,
@@ -229,7 +229,7 @@ class StateKeeper:
             self._custody.acknowledge(number)
         return True
 
-    async def _look(self, ledger: Ledger, *, whole: bool) -> tuple[Batch, float, int]:
+    async def _look(self, ledger: ChangeTracker, *, whole: bool) -> tuple[Batch, float, int]:
         """Return what changed, the seconds that this took, and how many acceptances it covers."""
         custody = self._custody
         if custody is None or not custody.is_on:
@@ -324,7 +324,7 @@ class StateKeeper:
             batch, _, _ = await self._look(self._open(self._contexts, {}), whole=True)
             return {key: data for key, data in batch.items() if data is not None}
 
-    async def _keep(self, ledger: Ledger, batch: Batch) -> None:
+    async def _keep(self, ledger: ChangeTracker, batch: Batch) -> None:
         try:
             await self._write(batch)
         except (OSError, sqlite3.Error) as error:
@@ -357,7 +357,7 @@ class StateKeeper:
                 await asyncio.wait_for(self._acknowledge(), LAST_CONFIRMATION_S)
 
 
-async def _changes(ledger: Ledger, *, whole: bool) -> tuple[dict[Key, bytes | None], float]:
+async def _changes(ledger: ChangeTracker, *, whole: bool) -> tuple[dict[Key, bytes | None], float]:
     """Return what changed, and the seconds that this took of the loop, a few at a time."""
     batch: dict[Key, bytes | None] = {}
     took_s, begun_s, size = 0.0, time.perf_counter(), 0
@@ -373,10 +373,10 @@ async def _changes(ledger: Ledger, *, whole: bool) -> tuple[dict[Key, bytes | No
 
 
 def _encode(value: Any) -> bytes:
-    if exceeds(value, CLEARLY * MOST_BYTES, encode):
+    if exceeds(value, CLEARLY * MAX_BYTES, encode):
         raise OversizeError(
             f"it is about {rough_size(value) / 1000000.0:,.0f} MB, which exceeds the limit of "
-            f"{MOST_BYTES / 1000000.0:.0f} MB. Split it across several keys, or use a file"
+            f"{MAX_BYTES / 1000000.0:.0f} MB. Split it across several keys, or use a file"
         )
     return encode(value)
 

@@ -354,9 +354,9 @@ class Retry:
             copies = {id for id in silent | firing if f"-{id}".endswith(f"-{entry['id']}")}
             if copies & silent and copies & firing:
                 raise RetryError(f"Only one instance of a subflow's source must run. {_AGAIN}")
-            kept = {key: entry[key] for key in entry.keys() & {"id", "z", "g", "name", "x", "y"}}
+            layout = {key: entry[key] for key in entry.keys() & {"id", "z", "g", "name", "x", "y"}}
             targets = [target for port in entry.get("wires") or () for target in port]
-            junction = {**kept, "type": "junction", "wires": [targets]}
+            junction = {**layout, "type": "junction", "wires": [targets]}
             entries.append(junction if copies & silent else entry)
         return FlowDocument(entries)
 

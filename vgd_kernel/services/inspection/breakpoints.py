@@ -7,8 +7,8 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.breakpoints import Held, Place, compile_condition
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.breakpoints import HeldMessage, Place, compile_condition
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.expressions import Language
 from vgd_kernel.model.message import clone
@@ -16,12 +16,12 @@ from vgd_kernel.model.preview import preview
 from vgd_kernel.model.serialise import from_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
-MOST_SHOWN = 50
+MAX_SHOWN = 50
 """Held messages that a state lists; the others are counted."""
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class BreakpointSpec:
     """A breakpoint that the user set; the attributes are those of the engine's `Breakpoint`."""
 
     node: str
@@ -40,11 +40,11 @@ class Wanted:
 class Breakpoints:
     """The breakpoints of a flow across its runs. Use it only on the run's loop."""
 
-    def __init__(self, run: Callable[[], Run | None], values: KeptValues) -> None:
+    def __init__(self, run: Callable[[], Run | None], values: ValueCache) -> None:
         """``run`` returns the current run or None; ``values`` caches previewed messages."""
         self._run = run
         self._values = values
-        self._wanted: dict[Place, Wanted] = {}
+        self._specs: dict[Place, BreakpointSpec] = {}
         self._set: dict[Place, int] = {}
         self._refs: dict[int, tuple[Any, int]] = {}
         self._changes = 0
@@ -53,8 +53,8 @@ class Breakpoints:
         """Restore the breakpoints before a new run's nodes start, skipping missing nodes."""
         self._set.clear()
         self._refs.clear()
-        for wanted in self._wanted.values():
-            self._begin(run, wanted)
+        for spec in self._specs.values():
+            self._begin(run, spec)
 
     @property
     def version(self) -> tuple[int, int]:
@@ -80,7 +80,7 @@ class Breakpoints:
         """Return the breakpoints and held messages as JSON."""
         run = self._run()
         points = [
-            {**asdict(wanted), "set": place in self._set} for place, wanted in self._wanted.items()
+            {**asdict(spec), "set": place in self._set} for place, spec in self._specs.items()
         ]
         if run is None:
             return {"paused": False, "breakpoints": points, "held": [], "waiting": 0}
@@ -94,7 +94,7 @@ class Breakpoints:
         return {
             "paused": run.debugger.paused,
             "breakpoints": points,
-            "held": [self._shown(each) for each in held[:MOST_SHOWN]],
+            "held": [self._shown(each) for each in held[:MAX_SHOWN]],
             "waiting": len(held),
         }
 
@@ -104,13 +104,13 @@ class Breakpoints:
         Raises:
             ExpressionError: The condition does not parse.
         """
-        wanted = Wanted(node, **choices)
-        compile_condition(wanted.condition, wanted.language)
-        replaced = self._set.pop(wanted.place, None)
-        self._wanted[wanted.place] = wanted
+        spec = BreakpointSpec(node, **choices)
+        compile_condition(spec.condition, spec.language)
+        replaced = self._set.pop(spec.place, None)
+        self._specs[spec.place] = spec
         run = self._run()
         if run is not None:
-            self._begin(run, wanted)
+            self._begin(run, spec)
             if replaced is not None:  # add first, so that held messages stay held
                 run.debugger.remove(replaced)
         return self._changed()
@@ -118,7 +118,7 @@ class Breakpoints:
     def unset(self, node: str, source: str = "", port: int = 0) -> dict[str, Any]:
         """Remove all breakpoints at a location, even those set from Python; release messages."""
         place = (source, port, node)
-        self._wanted.pop(place, None)
+        self._specs.pop(place, None)
         self._forget(place)
         run = self._run()
         for point in run.debugger.breakpoints if run is not None else ():
@@ -128,7 +128,7 @@ class Breakpoints:
 
     def clear(self) -> dict[str, Any]:
         """Remove all breakpoints and resume the run."""
-        self._wanted.clear()
+        self._specs.clear()
         self._set.clear()
         run = self._run()
         if run is not None:
@@ -149,30 +149,30 @@ class Breakpoints:
         self._changes += 1
         return self.state()
 
-    def _begin(self, run: Run, wanted: Wanted) -> None:
+    def _begin(self, run: Run, spec: BreakpointSpec) -> None:
         try:
             point = run.debugger.add(
-                wanted.node,
-                source=wanted.source,
-                port=wanted.port,
-                condition=wanted.condition,
-                language=wanted.language,
-                pause_all=wanted.pause_all,
+                spec.node,
+                source=spec.source,
+                port=spec.port,
+                condition=spec.condition,
+                language=spec.language,
+                pause_all=spec.pause_all,
             )
         except UnknownNodeError:
             return  # the state says that it is not set
-        self._set[wanted.place] = point.id
+        self._set[spec.place] = point.id
 
     def _forget(self, place: Place) -> None:
         number, run = self._set.pop(place, None), self._run()
         if number is not None and run is not None:
             run.debugger.remove(number)
 
-    def _shown(self, held: Held) -> dict[str, Any]:
+    def _shown(self, held: HeldMessage) -> dict[str, Any]:
         source, port, node = held.place
-        kept = self._refs.get(held.id)
-        if kept is None or kept[0] is not held.msg:
-            kept = self._refs[held.id] = (held.msg, self._values.keep({"msg": clone(held.msg)}))
+        cached = self._refs.get(held.id)
+        if cached is None or cached[0] is not held.msg:
+            cached = self._refs[held.id] = (held.msg, self._values.keep({"msg": clone(held.msg)}))
         return {
             "id": held.id,
             "node": node,
@@ -180,5 +180,5 @@ class Breakpoints:
             "port": port,
             "time": held.time_s,
             "msg": preview(held.msg),
-            "ref": kept[1],
+            "ref": cached[1],
         }

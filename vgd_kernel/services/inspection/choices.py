@@ -18,10 +18,10 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.services.inspection.questions import Ask
 
-LIMIT_S = 20.0
+CHOICES_TIMEOUT_S = 20.0
 """Longest wait for a service; a canvas waits 30 s for an answer."""
 
-MOST_CHOICES = 1000
+MAX_CHOICES = 1000
 """OpenRouter, the longest list of models, has some 400."""
 
 
@@ -57,14 +57,14 @@ def choice_questions(
         node = load({**draft, "credentials": {**draft.get("credentials", {}), **(secrets or {})}})
         known = {**services(), ConfigNodes: ConfigNodes({each["id"]: load(each) for each in used})}
         try:
-            async with asyncio.timeout(LIMIT_S):
+            async with asyncio.timeout(CHOICES_TIMEOUT_S):
                 ask = folder_of(known.__getitem__).wrap(node.choices)
                 offered = await ask(field, known.__getitem__)
         except TimeoutError:
             raise FlowError(
-                f"The list did not load within {LIMIT_S:g} s. Check the service's address, or "
+                f"The list did not load within {CHOICES_TIMEOUT_S:g} s. Check the service's address, or "
                 "type the value."
             ) from None
-        return [str(choice) for choice in islice(offered, MOST_CHOICES)]
+        return [str(choice) for choice in islice(offered, MAX_CHOICES)]
 
     return {"editor.choices": choices}

@@ -7,16 +7,16 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.contexts import GLOBAL
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.serialise import from_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
-MOST_KEYS = 500
+MAX_KEYS = 500
 """Keys of one scope that are listed at once."""
 
 
-def context_questions(run: Callable[[], Run], values: KeptValues) -> Mapping[str, Ask]:
+def context_questions(run: Callable[[], Run], values: ValueCache) -> Mapping[str, Ask]:
     """Return the questions about contexts; ``run`` raises `FlowError` if nothing is running."""
 
     def listed() -> dict[str, Any]:
@@ -27,16 +27,16 @@ def context_questions(run: Callable[[], Run], values: KeptValues) -> Mapping[str
         contexts = run().contexts
         stores = []
         for name, store in contexts.stores.items():
-            sizes = {scope: len(found) for scope, found in store.last_known.items() if found}
+            sizes = {scope: len(entries) for scope, entries in store.last_known.items() if entries}
             sizes.setdefault(GLOBAL, len(contexts.read(GLOBAL, name)))
             stores.append({"name": name, "scopes": sizes})
         return {"stores": stores, "default": contexts.default}
 
     def read(scope: str, store: str) -> dict[str, Any]:
         """Return the values of a scope by key, large ones in part."""
-        found = dict(run().contexts.read(scope, store))
-        shown = {str(key): preview(found[key], most=100) for key in list(found)[:MOST_KEYS]}
-        return {"values": shown, "size": len(found), "ref": values.keep(found)}
+        entries = dict(run().contexts.read(scope, store))
+        shown = {str(key): preview(entries[key], most=100) for key in list(entries)[:MAX_KEYS]}
+        return {"values": shown, "size": len(entries), "ref": values.keep(entries)}
 
     def write(scope: str, store: str, path: str, value: Any) -> dict[str, Any]:
         """Set one value, given as JSON, and return the scope."""

@@ -18,7 +18,7 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.inspection.questions import Ask
 
 
-class KeepsSecrets(Protocol):
+class SecretWriter(Protocol):
     """Stores secrets by node ID."""
 
     def set(self, node: str, values: Mapping[str, str]) -> None:
@@ -42,7 +42,7 @@ def export_questions(registry: Registry) -> Mapping[str, Ask]:
     return {"editor.picture": picture, "editor.script": script}
 
 
-def editor_questions(registry: Registry, secrets: KeepsSecrets) -> Mapping[str, Ask]:
+def editor_questions(registry: Registry, secrets: SecretWriter) -> Mapping[str, Ask]:
     """Return the questions of an editor."""
 
     async def keep_secrets(node: str, type: str, values: Any) -> None:

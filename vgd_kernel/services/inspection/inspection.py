@@ -7,7 +7,7 @@ from functools import cache
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.engine.live import LiveFrames
 from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowError
@@ -51,7 +51,7 @@ class Inspection:
         self.run: Run | None = None
         self.steps = StepMemory()
         self.revision: Callable[[], int] = int
-        self.values = KeptValues(ref_offset=ref_offset)
+        self.values = ValueCache(ref_offset=ref_offset)
         self.breakpoints = Breakpoints(lambda: self.run, self.values)
         self.recordings = Recordings(lambda: self.run, self.values)
         self.retention = Retention()
@@ -111,14 +111,14 @@ class Inspection:
 
     def frames(self) -> LiveFrames:
         """Return a producer of live frames, which the caller must close."""
-        told: Any = None
+        last_version: Any = None
 
         def more(whole: bool) -> dict[str, Any]:
-            nonlocal told
+            nonlocal last_version
             version = self.breakpoints.version
-            if version == told and not whole:
+            if version == last_version and not whole:
                 return {}
-            told = version
+            last_version = version
             return {"debugger": self.breakpoints.state()}
 
         return LiveFrames(self.running(), self.values, more)

@@ -16,7 +16,7 @@ from vgd_kernel.services.inspection.questions import Ask
 START_S = 20.0
 """Longest wait for a flow that has just started to listen; a canvas waits 30 s for an answer."""
 
-_LOOK_S = 0.1
+_POLL_S = 0.1
 
 
 def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
@@ -25,11 +25,11 @@ def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
     async def http(node: str = "") -> dict[str, Any]:
         """Return ``machine``, ``host``, ``port`` and ``root``; a node chooses its partition."""
         server = run().options.services.get(HttpServer)
-        for _ in range(round(START_S / _LOOK_S)):
+        for _ in range(round(START_S / _POLL_S)):
             _raise_known_cause(run().faults(), node, has_port=bool(server and server.port))
             if server is None or server.port:
                 break
-            await asyncio.sleep(_LOOK_S)  # the server has no event for its first route
+            await asyncio.sleep(_POLL_S)  # the server has no event for its first route
         if server is None or not server.port:
             raise FlowError(
                 "The flow serves no pages. Check whether its dashboard nodes show a problem."

@@ -7,7 +7,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.model.deferred import Deferred, computed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
@@ -22,7 +22,7 @@ LISTED = 20
 """Messages that ``peek.read`` lists in each direction, the newest."""
 
 
-def peek_questions(retention: Retention, values: KeptValues) -> Mapping[str, Ask]:
+def peek_questions(retention: Retention, values: ValueCache) -> Mapping[str, Ask]:
     """Return ``peek.pin``, ``peek.read`` and ``peek.close``."""
 
     async def pin(node: str, used_bytes: int = 0) -> dict[str, Any] | None:

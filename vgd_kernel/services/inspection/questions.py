@@ -74,8 +74,8 @@ class Questions:
         answer = {"kind": "answer", "id": frame.get("id")}
         try:
             question, args = str(frame.get("question", "")), frame.get("args")
-            found = await self.answer(question, args if isinstance(args, dict) else {})
-            return {**answer, "value": found}
+            value = await self.answer(question, args if isinstance(args, dict) else {})
+            return {**answer, "value": value}
         except Exception as error:
             if not isinstance(error, VgdError):
                 logger.warning("Request %s failed", frame.get("question"), exc_info=True)
@@ -84,10 +84,10 @@ class Questions:
 
 def describe(error: Exception) -> dict[str, Any]:
     """Return an error as JSON: ``reason`` (its class), ``message`` and perhaps ``problems``."""
-    told: dict[str, Any] = {
+    description: dict[str, Any] = {
         "reason": type(error).__name__,
         "message": str(error) or type(error).__name__,
     }
     if isinstance(error, (FlowInvalidError, NodeConfigError)):
-        told["problems"] = [problem.to_json() for problem in error.problems]
-    return told
+        description["problems"] = [problem.to_json() for problem in error.problems]
+    return description

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.engine.recorder import Recorder
 from vgd_kernel.engine.recording import Recording
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
@@ -21,7 +21,7 @@ LIMIT = 10_000
 class Recordings:
     """A flow's current recording, captured or loaded. Use it only on the run's loop."""
 
-    def __init__(self, run: Callable[[], Run | None], values: KeptValues) -> None:
+    def __init__(self, run: Callable[[], Run | None], values: ValueCache) -> None:
         """``run`` returns the current run or None; ``values`` caches previewed messages."""
         self._run = run
         self._values = values
@@ -72,13 +72,13 @@ class Recordings:
     def state(self) -> dict[str, Any]:
         """Return whether something is recorded, and how much there is."""
         self.changes += 1
-        found = self.recording
+        recording = self.recording
         return {
             "running": self.running,
-            "steps": len(found),
-            "lost": found.lost,
-            "started": found.started_s,
-            "seconds": found[-1].time_s if len(found) else 0.0,
+            "steps": len(recording),
+            "lost": recording.lost,
+            "started": recording.started_s,
+            "seconds": recording[-1].time_s if len(recording) else 0.0,
         }
 
     def questions(self) -> Mapping[str, Ask]:
@@ -120,7 +120,7 @@ class Recordings:
             moment = recording.at(step)
         except IndexError as error:
             raise FlowError(f"{error}.") from None
-        found: dict[str, Any] = {
+        state: dict[str, Any] = {
             "step": step,
             "time": moment.time_s,
             "received": dict(moment.received),
@@ -133,7 +133,7 @@ class Recordings:
         }
         if step:
             each = recording[step - 1]
-            found["delivery"] = {
+            state["delivery"] = {
                 "node": each.node,
                 "source": each.source,
                 "port": each.port,
@@ -141,7 +141,7 @@ class Recordings:
                 "msg": preview(each.msg),
                 "ref": self._values.keep({"msg": each.msg}),
             }
-        return found
+        return state
 
     def text(self) -> str:
         """Return the recording as JSON text, for a file."""
@@ -176,5 +176,5 @@ class Recordings:
             raise FlowError("Nothing has been recorded. Record a run first.")
         senders = {each.source for each in recording}
         reached = dict.fromkeys(each.node for each in recording)
-        wanted = outputs or [node for node in reached if node not in senders]
-        return recording.to_test_case(wanted, name=name)
+        expected = outputs or [node for node in reached if node not in senders]
+        return recording.to_test_case(expected, name=name)

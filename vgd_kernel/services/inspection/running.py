@@ -17,7 +17,7 @@ from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly
 FOLLOW_S = 30.0
 """A canvas asks again while it waits, so tracing ends by itself when the canvas is closed."""
 
-MOST_SPANS = 500
+MAX_SPANS = 500
 """Per trace and replica; a message that is split or loops can have any number of spans."""
 
 
@@ -28,7 +28,7 @@ def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         """Return the metrics of nodes by id: of those that are asked for, or of all."""
         running = run().counters()
         ids = running if nodes is None else [id for id in nodes if id in running]
-        return {id: found.to_json() for id, found in run().metrics(ids).items()}
+        return {id: each.to_json() for id, each in run().metrics(ids).items()}
 
     def seen(node: str) -> Any:
         """Return a preview of a message that a node received recently, or None."""
@@ -93,6 +93,6 @@ def trace_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
 
     def spans(trace: str) -> list[dict[str, Any]]:
         """Return the first spans of a trace."""
-        return [span.to_json() for span in run().tracer.spans(trace)[:MOST_SPANS]]
+        return [span.to_json() for span in run().tracer.spans(trace)[:MAX_SPANS]]
 
     return {"trace.follow": follow, "trace.find": ReadOnly(find), "trace.spans": ReadOnly(spans)}

@@ -132,8 +132,8 @@ class TableView:
             sorting = partial(grid.column(sort).order, descending=descending)
             order = _cache.get(self._table, ("sort", sort, descending), sorting)
         if search:
-            found = _cache.get(self._table, ("search", search), partial(grid.matches, search))
-            order = found.nonzero()[0] if sort is None else order[found[order]]
+            mask = _cache.get(self._table, ("search", search), partial(grid.matches, search))
+            order = mask.nonzero()[0] if sort is None else order[mask[order]]
         window = list(order[rows.start : rows.stop])
         shown = range(columns.start, min(columns.stop, grid.width))
         cells = [grid.column(position).cells(window) for position in shown]
@@ -233,10 +233,10 @@ class _Grid:
         """Return, for each row, whether the text of a cell contains a text, in any case."""
         import numpy as np
 
-        found = np.zeros(len(self.frame), dtype=bool)
+        mask = np.zeros(len(self.frame), dtype=bool)
         for position in range(self.width):
-            found |= self.column(position).matches(search.casefold())
-        return found
+            mask |= self.column(position).matches(search.casefold())
+        return mask
 
 
 class _Column:
@@ -320,8 +320,8 @@ class _Column:
             texts = pd.Series(local.to_numpy().astype("datetime64[D]").astype(str))
         else:
             texts = pd.Series(local.to_numpy().astype(str)).str.replace("T", " ")
-            for pattern, kept in ((r"\.0+$", ""), (r"(\.\d{6})000$", r"\1")):
-                texts = texts.str.replace(pattern, kept, regex=True)
+            for pattern, replacement in ((r"\.0+$", ""), (r"(\.\d{6})000$", r"\1")):
+                texts = texts.str.replace(pattern, replacement, regex=True)
             if values.dt.unit == "ms":
                 texts = texts.mask(local.dt.microsecond > 0, texts + "000")
         if values.dt.tz is not None:

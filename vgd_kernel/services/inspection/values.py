@@ -9,23 +9,23 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.engine.kept import KeptValues, Path
+from vgd_kernel.engine.kept import Path, ValueCache
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.preview import picture_type, preview, table_rows
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import MARK, to_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
-LONGEST_TEXT = 200_000
+MAX_TEXT_CHARS = 200_000
 """The maximum number of characters of a string in one response."""
 
-LARGEST_BYTES = 8 * 1024 * 1024
+MAX_BYTES = 8 * 1024 * 1024
 """The maximum size of an image or a copied value."""
 
 _PLOTLY = "application/vnd.plotly.v1+json"
 
 
-def value_questions(values: KeptValues) -> Mapping[str, Ask]:
+def value_questions(values: ValueCache) -> Mapping[str, Ask]:
     """Return the questions about cached values."""
 
     def get(ref: int, path: Path = (), start: int = 0, count: int = 100) -> Any:
@@ -51,7 +51,7 @@ def page(value: Any, start: int, count: int, *, exact: bool = False) -> Any:
     """
     if isinstance(value, str):
         text = redact(value)
-        part = text[start : start + LONGEST_TEXT]
+        part = text[start : start + MAX_TEXT_CHARS]
         return {MARK: "text", "size": len(text), "start": part, "from": start}
     items = _page(value, start, count)
     shown = preview(items, most=2_000, exact=exact)
@@ -68,13 +68,13 @@ def whole_text(value: Any) -> str:
     """Return a whole value as JSON text, to be copied."""
     if isinstance(value, str):
         return redact(value)
-    found = json.dumps(_redact_buffers(to_jsonable(value)), indent=2, ensure_ascii=False)
-    if len(found) > LARGEST_BYTES:
+    text = json.dumps(_redact_buffers(to_jsonable(value)), indent=2, ensure_ascii=False)
+    if len(text) > MAX_BYTES:
         raise FlowError(
-            f"The value is {len(found) // 2**20} MB as text, which exceeds the limit of "
-            f"{LARGEST_BYTES // 2**20} MB. Copy only part of it."
+            f"The value is {len(text) // 2**20} MB as text, which exceeds the limit of "
+            f"{MAX_BYTES // 2**20} MB. Copy only part of it."
         )
-    return found
+    return text
 
 
 def _redact_buffers(data: Any) -> Any:
@@ -133,11 +133,11 @@ def bundle(value: Any) -> dict[str, Any]:
     if isinstance(value, (bytes, bytearray, memoryview)):
         data = bytes(value)
         mime = picture_type(data)
-        if mime and len(data) <= LARGEST_BYTES:
+        if mime and len(data) <= MAX_BYTES:
             if mime == "image/svg+xml":
                 return {mime: redact(data.decode("utf-8", "replace"))}
             return {mime: base64.b64encode(data).decode("ascii")}
     raise FlowError(
         "This value is not an image. Use a Plotly figure, or PNG, JPEG, GIF, WebP or SVG up to "
-        f"{LARGEST_BYTES // 2**20} MB."
+        f"{MAX_BYTES // 2**20} MB."
     )

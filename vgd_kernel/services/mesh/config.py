@@ -9,7 +9,7 @@ from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from vgd_kernel.model.hosts import is_loopback
 
-USUAL_PORT = 8791
+DEFAULT_PORT = 8791
 """The default port of a member; gossip uses the next port."""
 
 Pace = Literal["lan", "large", "wan"]
@@ -55,7 +55,7 @@ def split_address(address: str) -> tuple[str, int]:
     Raises:
         ValueError: It is none of them.
     """
-    host, port = address, str(USUAL_PORT)
+    host, port = address, str(DEFAULT_PORT)
     if address.count(":") == 1 or "]:" in address:
         host, _, port = address.rpartition(":")
     host = host.strip("[]")

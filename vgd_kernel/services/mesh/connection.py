@@ -18,10 +18,10 @@ from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.system.rpc import FramedStream, PendingRequests, read_framed
 from vgd_kernel.system.tasks import TaskSet
 
-MOST_BYTES = 16 * 1024 * 1024
+MAX_BYTES = 16 * 1024 * 1024
 """The maximum size of a request or response; send bulk data over wires or in several requests."""
 
-MOST_AT_ONCE = 64
+MAX_CONCURRENT = 64
 """Concurrent requests per connection; further ones wait in the socket buffers."""
 
 FLUSH_LIMIT_S = 30.0
@@ -33,12 +33,12 @@ logger = logging.getLogger(__name__)
 _decode = msgspec.msgpack.Decoder(Frame).decode
 
 
-class Stream(FramedStream):
+class MeshStream(FramedStream):
     """A connection to a member."""
 
     async def read(self) -> Frame | None:
         """Return the next frame; None if the peer disconnected or sent invalid data."""
-        data = await read_framed(self.reader, MOST_BYTES)
+        data = await read_framed(self.reader, MAX_BYTES)
         try:
             return None if data is None else _decode(data)
         except (msgspec.DecodeError, RecursionError):
@@ -54,19 +54,19 @@ class Stream(FramedStream):
             data = msgspec.msgpack.encode(frame)
         except (TypeError, OverflowError, RecursionError) as error:
             raise PeerError(f"cannot send this to a member: {error}") from None
-        if len(data) > MOST_BYTES:
+        if len(data) > MAX_BYTES:
             raise PeerError(
                 f"The message is {len(data):,} bytes, which exceeds the mesh limit of "
-                f"{MOST_BYTES:,}. Send it in chunks."
+                f"{MAX_BYTES:,}. Send it in chunks."
             )
         self.write_framed(data)
 
 
-async def splice(near: Stream, far: Stream) -> int:
+async def splice(near: MeshStream, far: MeshStream) -> int:
     """Copy bytes both ways until one side closes; return the number received from ``far``."""
     counts = {near: 0, far: 0}
 
-    async def pump(source: Stream, sink: Stream) -> None:
+    async def pump(source: MeshStream, sink: MeshStream) -> None:
         with contextlib.suppress(OSError):
             while (piece := await source.reader.read(256 * 1024)) and not sink.writer.is_closing():
                 counts[source] += len(piece)
@@ -91,7 +91,7 @@ async def splice(near: Stream, far: Stream) -> int:
     return counts[far]
 
 
-class Caller:
+class PeerClient:
     """The client side of a connection.
 
     Attributes:
@@ -101,7 +101,7 @@ class Caller:
         is_open: The connection accepts requests.
     """
 
-    def __init__(self, stream: Stream, *, host: str = "", via: str = "") -> None:
+    def __init__(self, stream: MeshStream, *, host: str = "", via: str = "") -> None:
         """Wrap a stream; requests are answered while `run` runs."""
         self.host = host
         self.via = via
@@ -152,9 +152,9 @@ def _broken() -> PeerError:
     return PeerError("the connection closed before the response arrived")
 
 
-async def answer_requests(stream: Stream, answer: Callable[[str, Any], Awaitable[Any]]) -> None:
+async def answer_requests(stream: MeshStream, answer: Callable[[str, Any], Awaitable[Any]]) -> None:
     """Serve requests until the connection closes."""
-    tasks, room = TaskSet("mesh connection"), asyncio.Semaphore(MOST_AT_ONCE)
+    tasks, room = TaskSet("mesh connection"), asyncio.Semaphore(MAX_CONCURRENT)
 
     async def reply(number: int, topic: str, body: Any) -> None:
         try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.mesh.connection import Stream, splice
+from vgd_kernel.services.mesh.connection import MeshStream, splice
 from vgd_kernel.services.mesh.listener import Listener
 from vgd_kernel.services.mesh.paths import Paths
 from vgd_kernel.system.http import LOOPBACK
@@ -33,7 +33,7 @@ class RelayDetour:
         self._serving = tasks.spawn(listener.run(self._carry))
         self._serving.add_done_callback(lambda _: listener.close())
 
-    async def _carry(self, near: Stream) -> None:
+    async def _carry(self, near: MeshStream) -> None:
         relay = await self._paths.choose_relay(self._id, self._failed)
         if relay is None:
             self._failed.clear()

@@ -14,7 +14,7 @@ State = Literal["alive", "suspect", "dead", "left"]
 
 
 @dataclass(frozen=True, slots=True)
-class Rumour:
+class Rumor:
     """An unverified report about a member.
 
     Attributes:
@@ -54,7 +54,7 @@ class Gossip(Protocol):
             OSError: The port is taken.
         """
 
-    async def run(self, hear: Callable[[Rumour], None]) -> None:
+    async def run(self, hear: Callable[[Rumor], None]) -> None:
         """Call with every change of another member, until cancelled."""
 
     async def join(self, address: str) -> bool:

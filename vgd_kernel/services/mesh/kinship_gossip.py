@@ -13,7 +13,7 @@ from typing import Any, cast
 import kinship
 
 from vgd_kernel.services.mesh.config import Pace, join_address, split_address
-from vgd_kernel.services.mesh.gossip import Rumour, State
+from vgd_kernel.services.mesh.gossip import Rumor, State
 
 PACES: Mapping[Pace, Mapping[str, Any]] = {
     # A suspicion lasts 4 probes if others confirm it, and 12 otherwise (Lifeguard, IV-B).
@@ -31,7 +31,7 @@ PACES: Mapping[Pace, Mapping[str, Any]] = {
 LEAVE_LIMIT_S = 0.5
 """The time that a leaving member waits for its announcement to spread."""
 
-MOST_MEMBERS = 16_384
+MAX_MEMBERS = 16_384
 """Twice the library's limit, for 10,000 members and those that have just ended."""
 
 logger = logging.getLogger(__name__)
@@ -60,8 +60,8 @@ class KinshipGossip:
             meta=dict(tags),
             join_retries=1,
             tcp_timeout=3.0,
-            max_members=MOST_MEMBERS,
-            max_new_members_per_packet=MOST_MEMBERS,
+            max_members=MAX_MEMBERS,
+            max_new_members_per_packet=MAX_MEMBERS,
             max_inbound_streams_per_ip=64,  # the workers of one machine share its address
             **PACES[self._pace],
         )
@@ -70,21 +70,21 @@ class KinshipGossip:
         self._keys = [key]
         return split_address(self._cluster.local.addr)[1]
 
-    async def run(self, hear: Callable[[Rumour], None]) -> None:
+    async def run(self, hear: Callable[[Rumor], None]) -> None:
         own = self._cluster.local.name
         alive: set[str] = set()
         async for event in self._events:
             if isinstance(event, kinship.EventsLost):
                 members = {member.name: member for member in self._cluster.members()}
-                rumours = [_rumour(member) for name, member in members.items() if name != own]
-                rumours += [Rumour(name, "dead", "", "") for name in alive - members.keys()]
+                rumors = [_rumor(member) for name, member in members.items() if name != own]
+                rumors += [Rumor(name, "dead", "", "") for name in alive - members.keys()]
             elif isinstance(event, kinship.NameConflict | kinship.UserMessage):
                 continue
             else:
-                rumours = [_rumour(event.member)]
-            for rumour in rumours:
-                (alive.add if rumour.seems_alive else alive.discard)(rumour.id)
-                hear(rumour)
+                rumors = [_rumor(event.member)]
+            for rumor in rumors:
+                (alive.add if rumor.seems_alive else alive.discard)(rumor.id)
+                hear(rumor)
 
     async def join(self, address: str) -> bool:
         try:
@@ -111,6 +111,6 @@ class KinshipGossip:
             await self._cluster.close()
 
 
-def _rumour(member: kinship.Member) -> Rumour:
+def _rumor(member: kinship.Member) -> Rumor:
     state = cast("State", member.state.name.lower())
-    return Rumour(member.name, state, member.meta.get("address", ""), member.meta.get("life", ""))
+    return Rumor(member.name, state, member.meta.get("address", ""), member.meta.get("life", ""))

@@ -12,7 +12,7 @@ import socket
 import ssl
 from collections.abc import Awaitable, Callable
 
-from vgd_kernel.services.mesh.connection import Stream
+from vgd_kernel.services.mesh.connection import MeshStream
 from vgd_kernel.system.selector import selector_of
 from vgd_kernel.system.tasks import TaskSet
 
@@ -41,17 +41,19 @@ class Listener:
         self._tasks = TaskSet("listener")
 
     async def run(
-        self, serve: Callable[[Stream], Awaitable[object]], context: ssl.SSLContext | None = None
+        self,
+        serve: Callable[[MeshStream], Awaitable[object]],
+        context: ssl.SSLContext | None = None,
     ) -> None:
         """Serve connections, over TLS with a context, until canceled; then close them all."""
-        selector, knocked = selector_of(asyncio.get_running_loop()), asyncio.Event()
+        selector, readable = selector_of(asyncio.get_running_loop()), asyncio.Event()
         descriptor = self._socket.fileno()
         try:
             while True:
-                selector.add_reader(descriptor, knocked.set)
-                await knocked.wait()
+                selector.add_reader(descriptor, readable.set)
+                await readable.wait()
                 selector.remove_reader(descriptor)
-                knocked.clear()
+                readable.clear()
                 try:
                     accepted, _ = self._socket.accept()
                 except (BlockingIOError, ConnectionAbortedError):
@@ -78,7 +80,7 @@ class Listener:
 def adopt(
     tasks: TaskSet,
     connected: socket.socket,
-    serve: Callable[[Stream], Awaitable[object]],
+    serve: Callable[[MeshStream], Awaitable[object]],
     context: ssl.SSLContext | None = None,
 ) -> asyncio.Task[None]:
     """Serve a socket in a task; the socket is closed even if the task never starts."""
@@ -88,8 +90,10 @@ def adopt(
         nonlocal has_begun
         has_begun = True
         loop, reader = asyncio.get_running_loop(), asyncio.StreamReader()
-        streams: list[Stream] = []
-        protocol = asyncio.StreamReaderProtocol(reader, lambda *ends: streams.append(Stream(*ends)))
+        streams: list[MeshStream] = []
+        protocol = asyncio.StreamReaderProtocol(
+            reader, lambda *ends: streams.append(MeshStream(*ends))
+        )
         limit_s = None if context is None else HANDSHAKE_LIMIT_S
         try:
             await loop.connect_accepted_socket(

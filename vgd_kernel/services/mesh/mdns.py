@@ -17,7 +17,7 @@ from vgd_kernel.system.tasks import TaskSet
 
 SERVICE = "_vgd._tcp.local."
 
-DOOR_LIMIT_S = 3.0
+SEARCH_LIMIT_S = 3.0
 """The time that a joining machine searches for a server; servers answer within a second."""
 
 
@@ -68,25 +68,27 @@ async def announced(
             repeating.cancel()
 
 
-async def find_doors(fingerprint: bytes, host: str, *, limit_s: float = DOOR_LIMIT_S) -> list[str]:
+async def find_join_ports(
+    fingerprint: bytes, host: str, *, limit_s: float = SEARCH_LIMIT_S
+) -> list[str]:
     """Return the ``host:port`` of servers that advertise a join port; empty after ``limit_s``.
 
     ``fingerprint`` is the certificate authority's, from the join token. The search uses the
     interface of the local address ``host``.
     """
-    doors: list[str] = []
-    heard = asyncio.Event()
+    addresses: list[str] = []
+    discovered = asyncio.Event()
 
     def hear(service: AsyncServiceInfo) -> None:
         port = service.decoded_properties.get("door") or ""
         if port.isdecimal() and 0 < int(port) < 65536:
-            doors.append(join_address(service.parsed_addresses()[0], int(port)))
-            heard.set()
+            addresses.append(join_address(service.parsed_addresses()[0], int(port)))
+            discovered.set()
 
     async with _browsing(host, fingerprint, hear):
         with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(heard.wait(), limit_s)
-    return list(dict.fromkeys(doors))
+            await asyncio.wait_for(discovered.wait(), limit_s)
+    return list(dict.fromkeys(addresses))
 
 
 @contextlib.asynccontextmanager

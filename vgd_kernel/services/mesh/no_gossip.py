@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from vgd_kernel.services.mesh.gossip import Rumour
+from vgd_kernel.services.mesh.gossip import Rumor
 
 
 class NoGossip:
@@ -19,7 +19,7 @@ class NoGossip:
         """Open no port."""
         return 0
 
-    async def run(self, hear: Callable[[Rumour], None]) -> None:
+    async def run(self, hear: Callable[[Rumor], None]) -> None:
         """Report no rumors."""
 
     async def join(self, address: str) -> bool:

@@ -20,14 +20,14 @@ import msgspec
 
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.card import PROTOCOL
-from vgd_kernel.services.mesh.config import USUAL_PORT, MeshSettings, join_address, own_address
-from vgd_kernel.services.mesh.connection import Caller, Stream, answer_requests
+from vgd_kernel.services.mesh.config import DEFAULT_PORT, MeshSettings, join_address, own_address
+from vgd_kernel.services.mesh.connection import MeshStream, PeerClient, answer_requests
 from vgd_kernel.services.mesh.detour import RelayDetour
-from vgd_kernel.services.mesh.gossip import Gossip, Rumour
+from vgd_kernel.services.mesh.gossip import Gossip, Rumor
 from vgd_kernel.services.mesh.listener import Listener
 from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, Paths
 from vgd_kernel.services.mesh.roster import GossipKey, Greeting, Member, Roster, id_of
-from vgd_kernel.services.mesh.scout import Scout
+from vgd_kernel.services.mesh.scout import Discovery
 from vgd_kernel.services.security.certificates import number_of
 from vgd_kernel.services.security.names import Peer, Role
 from vgd_kernel.system.tasks import TaskSet
@@ -75,7 +75,7 @@ class Mesh:
         )
         self.roster = Roster(self.id)
         self.paths = Paths(identity, self.roster, self._greet)
-        self.scout = Scout(self, settings, gossip)
+        self.scout = Discovery(self, settings, gossip)
         self._settings = settings
         self._gossip = gossip
         self._topics: dict[str, tuple[Answer, Collection[Role]]] = {}
@@ -100,7 +100,7 @@ class Mesh:
         """
         port = self._settings.mesh_port
         try:
-            host = await self._listen(host, USUAL_PORT if port is None else port, reached_at)
+            host = await self._listen(host, DEFAULT_PORT if port is None else port, reached_at)
         except OSError as error:
             if port is not None or error.errno != errno.EADDRINUSE:
                 raise
@@ -202,7 +202,7 @@ class Mesh:
 
     # -- greetings -----------------------------------------------------------------------------
 
-    async def probe(self, member: Member, caller: Caller) -> float:
+    async def probe(self, member: Member, caller: PeerClient) -> float:
         """Exchange greetings over an open connection; return the round-trip time.
 
         Raises:
@@ -214,7 +214,7 @@ class Mesh:
         await self._greeted(Peer("", member.role, member.name, member.serial), member.id, answer)
         return round_trip_s
 
-    async def _greet(self, stream: Stream, caller: Caller) -> Member:
+    async def _greet(self, stream: MeshStream, caller: PeerClient) -> Member:
         peer, public_key = self.identity.watch(stream.writer)
         answer = await caller.request("greet", self.greeting)
         return await self._greeted(peer, id_of(public_key), answer)
@@ -253,8 +253,8 @@ class Mesh:
             self.scout.hurry(probe=False)
         return member
 
-    def _hear(self, rumour: Rumour) -> None:
-        self.roster.hear(rumour, time.monotonic())
+    def _hear(self, rumor: Rumor) -> None:
+        self.roster.hear(rumor, time.monotonic())
         self.scout.hurry(probe=False)
 
     def review(self) -> None:
@@ -298,7 +298,7 @@ class Mesh:
 
     # -- answering -----------------------------------------------------------------------------
 
-    async def _serve(self, stream: Stream) -> None:
+    async def _serve(self, stream: MeshStream) -> None:
         if stream.writer.is_closing():
             return
         peer, public_key = self.identity.watch(stream.writer)

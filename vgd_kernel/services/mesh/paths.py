@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Literal, Protocol
 
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.mesh.config import split_address
-from vgd_kernel.services.mesh.connection import Caller, Stream, splice
+from vgd_kernel.services.mesh.connection import MeshStream, PeerClient, splice
 from vgd_kernel.services.mesh.listener import adopt
 from vgd_kernel.services.mesh.roster import Member, Roster
 from vgd_kernel.services.security.reasons import tls_reason
@@ -41,16 +41,16 @@ CANDIDATES = 4
 GRACE_S = 0.05
 """The minimum time to wait for more relay offers after the first."""
 
-MOST_TUNNELS = 256
+MAX_TUNNELS = 256
 """The maximum number of streams that a member relays at a time."""
 
 Port = Literal["mesh", "wires"]
-Greet = Callable[[Stream, Caller], Awaitable[Member]]
+Greet = Callable[[MeshStream, PeerClient], Awaitable[Member]]
 
 logger = logging.getLogger(__name__)
 
 
-class StrangerError(PeerError):
+class WrongPeerError(PeerError):
     """The certificate at a member's address belongs to a different member."""
 
 
@@ -60,7 +60,7 @@ class Attached(Protocol):
     def has_device(self, id: str) -> bool:
         """Tell whether one of them has an id."""
 
-    async def open_wires(self, id: str) -> Stream:
+    async def open_wires(self, id: str) -> MeshStream:
         """Connect to its wires."""
 
 
@@ -74,7 +74,7 @@ class Paths:
         self._context = identity.mesh_context(server=False)
         self._roster = roster
         self._greet = greet
-        self._callers: dict[str, Caller] = {}
+        self._callers: dict[str, PeerClient] = {}
         self._locks: defaultdict[tuple[str, bool], asyncio.Lock] = defaultdict(asyncio.Lock)
         self._tunnels = 0
         self._tasks = TaskSet("mesh paths")
@@ -89,20 +89,22 @@ class Paths:
             async with asyncio.timeout(DIAL_LIMIT_S):
                 stream = await self._dial(address)
                 host = stream.writer.get_extra_info("peername")[0]
-                return await self._keep(stream, Caller(stream, host=host), id)
+                return await self._keep(stream, PeerClient(stream, host=host), id)
         except (OSError, ValueError) as error:
             reason = tls_reason(error) or str(error) or "no response"
             raise PeerError(f"no member at {address}: {reason}") from None
 
-    async def _dial(self, address: str) -> Stream:
-        return Stream(*await asyncio.open_connection(*split_address(address), ssl=self._context))
+    async def _dial(self, address: str) -> MeshStream:
+        return MeshStream(
+            *await asyncio.open_connection(*split_address(address), ssl=self._context)
+        )
 
-    async def _keep(self, stream: Stream, caller: Caller, id: str) -> Member:
+    async def _keep(self, stream: MeshStream, caller: PeerClient, id: str) -> Member:
         self._tasks.spawn(caller.run()).add_done_callback(lambda _: stream.abort())
         try:
             member = await self._greet(stream, caller)
             if id not in ("", member.id):
-                raise StrangerError(f"the certificate there belongs to {member.name}")
+                raise WrongPeerError(f"the certificate there belongs to {member.name}")
         except BaseException:
             stream.abort()
             raise
@@ -113,12 +115,12 @@ class Paths:
             member.probes.clear()
         return member
 
-    def standing(self, id: str) -> Caller | None:
+    def standing(self, id: str) -> PeerClient | None:
         """Return the connection to a member if there is one."""
         caller = self._callers.get(id)
         return caller if caller is not None and caller.is_open else None
 
-    async def direct(self, id: str) -> Caller:
+    async def direct(self, id: str) -> PeerClient:
         """Return a direct connection to a member.
 
         Raises:
@@ -127,9 +129,9 @@ class Paths:
         async with self._locks[id, False]:
             if (caller := self.standing(id)) is not None and not caller.via:
                 return caller
-            member, rumour = self._roster.members.get(id), self._roster.rumours.get(id)
+            member, rumor = self._roster.members.get(id), self._roster.rumors.get(id)
             addresses = [member.greeting.address] if member else []
-            addresses += [rumour.address] if rumour and rumour.address not in addresses else []
+            addresses += [rumor.address] if rumor and rumor.address not in addresses else []
             failure = PeerError("its address is unknown")
             for address in addresses:
                 try:
@@ -140,7 +142,7 @@ class Paths:
                     return self._callers[id]
             raise failure
 
-    async def any(self, id: str) -> Caller:
+    async def any(self, id: str) -> PeerClient:
         """Return a connection to a member, through a relay if necessary.
 
         Raises:
@@ -164,8 +166,8 @@ class Paths:
                     ends = asyncio.open_connection(
                         sock=inner, ssl=self._context, server_hostname=""
                     )
-                    stream = Stream(*await ends)
-                    await self._keep(stream, Caller(stream, via=relay.name), id)
+                    stream = MeshStream(*await ends)
+                    await self._keep(stream, PeerClient(stream, via=relay.name), id)
             except OSError as error:
                 reason = tls_reason(error) or "no response"
                 raise PeerError(f"it is unreachable through {relay.name}: {reason}") from None
@@ -177,7 +179,7 @@ class Paths:
         others.sort(key=lambda member: (member.latency_s is None, member.latency_s))
         nearest, rest = others[:CANDIDATES], others[CANDIDATES:]
         servers = [member for member in rest if member.role == "server"]
-        asked = {
+        candidates = {
             m.id: m for m in nearest + servers + random.sample(rest, min(len(rest), CANDIDATES))
         }
         offers: dict[str, float] = {}
@@ -187,15 +189,15 @@ class Paths:
                 caller = await self.direct(member.id)
                 began_s = time.monotonic()
                 onward_s = float(await caller.request("reach", id))
-                hither_s = None if member.via else member.latency_s
-                whole_s = time.monotonic() - began_s  # it has probed the other for its answer
-                offers[member.id] = whole_s if hither_s is None else hither_s + onward_s
+                first_hop_s = None if member.via else member.latency_s
+                total_s = time.monotonic() - began_s  # it has probed the other for its answer
+                offers[member.id] = total_s if first_hop_s is None else first_hop_s + onward_s
 
         asking = TaskSet("search for a relay")
-        everybody = [asking.spawn(ask(member)) for member in asked.values()]
+        requests = [asking.spawn(ask(member)) for member in candidates.values()]
         try:
             began_s = time.monotonic()
-            while not offers and (left := [task for task in everybody if not task.done()]):
+            while not offers and (left := [task for task in requests if not task.done()]):
                 done, _ = await asyncio.wait(
                     left, timeout=DIAL_LIMIT_S, return_when=asyncio.FIRST_COMPLETED
                 )
@@ -205,9 +207,9 @@ class Paths:
                 await asking.wait(max(GRACE_S, min(time.monotonic() - began_s, 4 * GRACE_S)))
         finally:
             await asking.close()
-        return asked[min(offers, key=offers.__getitem__)] if offers else None
+        return candidates[min(offers, key=offers.__getitem__)] if offers else None
 
-    async def tunnel(self, relay: Member, id: str, port: Port) -> Stream:
+    async def tunnel(self, relay: Member, id: str, port: Port) -> MeshStream:
         """Return a stream that a relay forwards to a port of another member.
 
         Raises:
@@ -229,19 +231,19 @@ class Paths:
             raise PeerError(f"{relay.name} does not relay: {frame[1] if frame else 'no answer'}")
         return stream
 
-    async def offer(self, id: str) -> Caller:
+    async def offer(self, id: str) -> PeerClient:
         """Return the direct connection to a member, for a peer that wants a relay to it.
 
         Raises:
             PeerError: This member cannot relay to it.
         """
-        if self._tunnels >= MOST_TUNNELS:
-            raise PeerError(f"it is already relaying {MOST_TUNNELS} streams")
-        if id not in self._roster.members and id not in self._roster.rumours:
+        if self._tunnels >= MAX_TUNNELS:
+            raise PeerError(f"it is already relaying {MAX_TUNNELS} streams")
+        if id not in self._roster.members and id not in self._roster.rumors:
             raise PeerError("the member is unknown to it")
         return await self.direct(id)
 
-    async def relay(self, near: Stream, order: Any) -> None:
+    async def relay(self, near: MeshStream, order: Any) -> None:
         """Forward a stream as its first frame requests, until it closes."""
         try:
             far = await self._onward(*order)
@@ -256,14 +258,14 @@ class Paths:
         finally:
             self._tunnels -= 1
 
-    async def _onward(self, id: str, port: Port) -> Stream:
+    async def _onward(self, id: str, port: Port) -> MeshStream:
         if port == "wires" and self.attached is not None and self.attached.has_device(id):
             return await self.attached.open_wires(id)
         host = (await self.offer(id)).host
         greeting = self._roster.members[id].greeting
         ports = {"mesh": split_address(greeting.address)[1], "wires": greeting.wires_port}
         async with asyncio.timeout(DIAL_LIMIT_S):
-            return Stream(*await asyncio.open_connection(host, ports[port]))
+            return MeshStream(*await asyncio.open_connection(host, ports[port]))
 
     def drop(self, id: str) -> None:
         """Close the connection to a member; the next request reconnects."""

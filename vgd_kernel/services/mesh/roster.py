@@ -16,14 +16,14 @@ from statistics import median
 
 import msgspec
 
-from vgd_kernel.services.mesh.gossip import Rumour, State
+from vgd_kernel.services.mesh.gossip import Rumor, State
 from vgd_kernel.services.security.names import Role
 
-RING_NEIGHBOURS = 3
+RING_NEIGHBORS = 3
 """The number of successors in ID order that a member probes. Up to 7 members are fully connected,
 and the work per member does not grow with the mesh."""
 
-PROBES_KEPT = 20
+MAX_PROBES = 20
 """The number of probes from which latency and loss are computed: the last 20 s."""
 
 HEARD_S = 5.0
@@ -113,7 +113,7 @@ class Member:
     heard_s: float
     problem: str = ""
     via: str = ""
-    probes: deque[float | None] = field(default_factory=lambda: deque(maxlen=PROBES_KEPT))
+    probes: deque[float | None] = field(default_factory=lambda: deque(maxlen=MAX_PROBES))
 
     @property
     def latency_s(self) -> float | None:
@@ -142,14 +142,14 @@ class Roster:
 
     def __init__(self, own_id: str) -> None:
         self.members: dict[str, Member] = {}
-        self.rumours: dict[str, Rumour] = {}
+        self.rumors: dict[str, Rumor] = {}
         self._own_id = own_id
-        self._rumoured_s: dict[str, float] = {}
+        self._rumor_times_s: dict[str, float] = {}
 
-    def hear(self, rumour: Rumour, now_s: float) -> None:
+    def hear(self, rumor: Rumor, now_s: float) -> None:
         """Record a rumor."""
-        self.rumours[rumour.id] = rumour
-        self._rumoured_s[rumour.id] = now_s
+        self.rumors[rumor.id] = rumor
+        self._rumor_times_s[rumor.id] = now_s
 
     def greeted(self, member: Member) -> Member:
         """Record a greeting; return the member's entry, whose probes last until it restarts."""
@@ -163,15 +163,15 @@ class Roster:
 
     def state(self, member: Member, now_s: float) -> State:
         """Return a member's apparent state."""
-        rumour = self.rumours.get(member.id)
-        if rumour is not None and rumour.seems_alive:
-            if rumour.life == member.greeting.life:
-                return rumour.state
-            rumour = None  # about another process than the one that has shown the certificate
-        is_newer = rumour is None or self._rumoured_s[member.id] < member.heard_s
+        rumor = self.rumors.get(member.id)
+        if rumor is not None and rumor.seems_alive:
+            if rumor.life == member.greeting.life:
+                return rumor.state
+            rumor = None  # about another process than the one that has shown the certificate
+        is_newer = rumor is None or self._rumor_times_s[member.id] < member.heard_s
         if is_newer and now_s - member.heard_s < HEARD_S:
             return "alive"
-        return "dead" if rumour is None else rumour.state
+        return "dead" if rumor is None else rumor.state
 
     def reachable(self, now_s: float) -> list[Member]:
         """Return the members that seem alive and have no problem, sorted by ID."""
@@ -181,20 +181,20 @@ class Roster:
             if not member.problem and self.state(member, now_s) in ("alive", "suspect")
         ]
 
-    def unproven(self) -> list[Rumour]:
+    def unproven(self) -> list[Rumor]:
         """Return the rumors of live members that no greeting has confirmed."""
         return [
-            rumour
-            for id, rumour in self.rumours.items()
-            if rumour.seems_alive
-            and (id not in self.members or self.members[id].greeting.life != rumour.life)
+            rumor
+            for id, rumor in self.rumors.items()
+            if rumor.seems_alive
+            and (id not in self.members or self.members[id].greeting.life != rumor.life)
         ]
 
     def neighbours(self, now_s: float, partners: Iterable[str] = ()) -> list[Member]:
         """Return the members to probe: the successors on the ring, servers and ``partners``."""
         members, partners = self.reachable(now_s), set(partners)
         start = bisect.bisect(members, self._own_id, key=lambda member: member.id)
-        ring = (members[start:] + members[:start])[:RING_NEIGHBOURS]
+        ring = (members[start:] + members[:start])[:RING_NEIGHBORS]
         partners.update(member.id for member in ring)
         return [member for member in members if member.id in partners or member.role == "server"]
 
@@ -207,9 +207,9 @@ class Roster:
 
     def forget_old(self, now_s: float) -> None:
         """Remove the members and rumors that have been gone for `FORGET_S`."""
-        for id in self.members.keys() | self.rumours.keys():
-            member, rumour = self.members.get(id), self.rumours.get(id)
-            last_s = max(member.heard_s if member else 0.0, self._rumoured_s.get(id, 0.0))
-            if now_s - last_s > FORGET_S and not (rumour and rumour.seems_alive):
-                for table in (self.members, self.rumours, self._rumoured_s):
+        for id in self.members.keys() | self.rumors.keys():
+            member, rumor = self.members.get(id), self.rumors.get(id)
+            last_s = max(member.heard_s if member else 0.0, self._rumor_times_s.get(id, 0.0))
+            if now_s - last_s > FORGET_S and not (rumor and rumor.seems_alive):
+                for table in (self.members, self.rumors, self._rumor_times_s):
                     table.pop(id, None)

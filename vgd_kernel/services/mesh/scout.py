@@ -19,8 +19,8 @@ from cryptography.hazmat.primitives.hashes import SHA256
 
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.mesh.config import MeshSettings, join_address
-from vgd_kernel.services.mesh.gossip import Gossip, Rumour
-from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, StrangerError
+from vgd_kernel.services.mesh.gossip import Gossip, Rumor
+from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, WrongPeerError
 from vgd_kernel.services.mesh.roster import Member
 from vgd_kernel.system.files import write_private
 from vgd_kernel.system.tasks import TaskSet
@@ -37,20 +37,20 @@ RETRY_S = (0.2, 5.0)
 PAUSE_S = 0.02
 """The minimum time between scans of the roster, because rumors come in bursts."""
 
-AT_ONCE = 16
+MAX_DIALS = 16
 """Addresses that are tried at a time."""
 
-MOST_HEARD, HEARD_S = 1024, 60.0
+MAX_ANNOUNCED, ANNOUNCED_S = 1024, 60.0
 """The number and lifetime of addresses from mDNS; any host on the segment can announce more."""
 
-NOTED = "members"
-MOST_NOTED = 32
+MEMBERS_FILE = "members"
+MAX_SAVED = 32
 """The file in the identity folder that lists member addresses, one per line, and their limit."""
 
 logger = logging.getLogger(__name__)
 
 
-class Scout:
+class Discovery:
     """The discovery and probing loop of one member.
 
     Attributes:
@@ -64,14 +64,14 @@ class Scout:
         self._mesh = mesh
         self._settings = settings
         self._gossip = gossip
-        self._heard: dict[str, float] = {}  # until when each is tried
-        self._noted: list[str] = []
+        self._announced: dict[str, float] = {}  # until when each is tried
+        self._saved: list[str] = []
         self._failures: dict[str, str] = {}
         self._due_s: dict[tuple[str, str], float] = {}
         self._busy: set[tuple[str, str]] = set()
         self._round_s = 0.0
         self._hurried = asyncio.Event()
-        self._dialling = asyncio.Semaphore(AT_ONCE)
+        self._dialing = asyncio.Semaphore(MAX_DIALS)
         self._tasks = TaskSet("scout")
 
     def hurry(self, *, probe: bool = True) -> None:
@@ -96,14 +96,16 @@ class Scout:
     async def run(self, host: str, door_port: int) -> None:
         """Run until canceled; mDNS uses the interface of ``host``."""
         with contextlib.suppress(OSError, ValueError):
-            text = await asyncio.to_thread((self._mesh.identity.folder / NOTED).read_text, "utf-8")
-            self._noted = text.split()[:MOST_NOTED]
+            text = await asyncio.to_thread(
+                (self._mesh.identity.folder / MEMBERS_FILE).read_text, "utf-8"
+            )
+            self._saved = text.split()[:MAX_SAVED]
         if self._settings.mdns:
             self._tasks.spawn(self._announce(host, door_port))
         try:
             while True:
                 self._hurried.clear()
-                pause_s = RETRY_S[0] if self._look() else ROUND_S / 2
+                pause_s = RETRY_S[0] if self._scan() else ROUND_S / 2
                 await asyncio.sleep(PAUSE_S)
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(pause_s):
@@ -122,7 +124,7 @@ class Scout:
                 int(mesh.greeting.address.rpartition(":")[2]),
                 fingerprint=mesh.identity.authority.fingerprint(SHA256()),
                 door_port=door_port,
-                on_address=self._hear_of,
+                on_address=self._on_announced,
             ):
                 await asyncio.Event().wait()
         except (OSError, RuntimeError) as error:
@@ -130,14 +132,14 @@ class Scout:
                 "mDNS is unavailable on %s: %s. Set VGD_BOOTSTRAP to find members.", host, error
             )
 
-    def _hear_of(self, address: str) -> None:
-        self._heard[address] = time.monotonic() + HEARD_S
+    def _on_announced(self, address: str) -> None:
+        self._announced[address] = time.monotonic() + ANNOUNCED_S
         self._due_s.pop(("meet", address), None)
-        if len(self._heard) > MOST_HEARD:
-            del self._heard[next(iter(self._heard))]
+        if len(self._announced) > MAX_ANNOUNCED:
+            del self._announced[next(iter(self._announced))]
         self.hurry(probe=False)
 
-    def _look(self) -> bool:
+    def _scan(self) -> bool:
         """Start the jobs that are due; return whether no other member is reachable."""
         mesh, roster, now_s = self._mesh, self._mesh.roster, time.monotonic()
         mesh.review()
@@ -146,19 +148,17 @@ class Scout:
         gone = [
             m.greeting.address for m in roster.members.values() if roster.state(m, now_s) != "left"
         ]
-        addresses = {*self._settings.bootstrap, *self._heard, *self._noted, *gone}
+        addresses = {*self._settings.bootstrap, *self._announced, *self._saved, *gone}
         addresses -= {"", mesh.greeting.address, *(member.greeting.address for member in members)}
         for address in addresses:
             # any one bootstrap address is enough to begin with; the many others can wait
             pause_s = retry_s if address in self._settings.bootstrap else RETRY_S[1]
             self._begin(("meet", address), pause_s, partial(self._meet, address))
-        unproven = {rumour.id: rumour for rumour in roster.unproven()}
+        unproven = {rumor.id: rumor for rumor in roster.unproven()}
         self.strangers = {id: text for id, text in self.strangers.items() if id in unproven}
-        for rumour in unproven.values():
-            self._begin(
-                ("prove", rumour.id + rumour.life), RETRY_S[1], partial(self._prove, rumour)
-            )
-        unheard = [m for m in members if not (r := roster.rumours.get(m.id)) or not r.seems_alive]
+        for rumor in unproven.values():
+            self._begin(("prove", rumor.id + rumor.life), RETRY_S[1], partial(self._prove, rumor))
+        unheard = [m for m in members if not (r := roster.rumors.get(m.id)) or not r.seems_alive]
         unheard = list(filter(self._shares_gossip, unheard))
         if unheard:  # one is enough, since it reports all members that it knows
             self._begin(("join", ""), RETRY_S[0], partial(self._join, random.choice(unheard)))  # noqa: S311 - no secret
@@ -177,11 +177,13 @@ class Scout:
         for member in members:
             if (caller := mesh.paths.standing(member.id)) is not None and caller.via:
                 self._begin(("direct", member.id), 0.0, partial(mesh.paths.direct, member.id))
-        first = sorted(members, key=lambda member: member.role != "server")[:MOST_NOTED]
+        first = sorted(members, key=lambda member: member.role != "server")[:MAX_SAVED]
         addresses = [member.greeting.address for member in first]
-        if not set(addresses) <= set(self._noted):
-            self._begin(("note", ""), RETRY_S[1], partial(self._note, addresses))
-        self._heard = {address: end_s for address, end_s in self._heard.items() if end_s > now_s}
+        if not set(addresses) <= set(self._saved):
+            self._begin(("note", ""), RETRY_S[1], partial(self._save, addresses))
+        self._announced = {
+            address: end_s for address, end_s in self._announced.items() if end_s > now_s
+        }
         mesh.paths.drop_idle(now_s)
         mesh.roster.forget_old(now_s)
         self._due_s = {job: due_s for job, due_s in self._due_s.items() if due_s > now_s}
@@ -207,7 +209,7 @@ class Scout:
 
     async def _meet(self, address: str) -> None:
         if address not in self._settings.bootstrap:
-            async with self._dialling:
+            async with self._dialing:
                 await self._mesh.paths.meet(address)
             return
         try:
@@ -217,20 +219,20 @@ class Scout:
                 logger.warning("%s; retrying", error)
             self._failures[address] = str(error)
 
-    async def _prove(self, rumour: Rumour) -> None:
+    async def _prove(self, rumor: Rumor) -> None:
         paths = self._mesh.paths
-        async with self._dialling:
+        async with self._dialing:
             try:
-                await paths.meet(rumour.address, rumour.id)
-            except StrangerError as error:
-                member = self._mesh.roster.members.get(rumour.id)
+                await paths.meet(rumor.address, rumor.id)
+            except WrongPeerError as error:
+                member = self._mesh.roster.members.get(rumor.id)
                 claim = member.name if member else "a member"
-                text = f"gossip reports {claim} at {rumour.address}, but {error}"
-                if self.strangers.get(rumour.id) != text:
+                text = f"gossip reports {claim} at {rumor.address}, but {error}"
+                if self.strangers.get(rumor.id) != text:
                     logger.warning("%s; ignoring the gossip", text)
-                self.strangers[rumour.id] = text
+                self.strangers[rumor.id] = text
             except PeerError:
-                await paths.any(rumour.id)
+                await paths.any(rumor.id)
 
     def _shares_gossip(self, member: Member) -> bool:
         return bool(self._mesh.greeting.gossip_port and member.greeting.gossip_port)
@@ -239,8 +241,8 @@ class Scout:
         mesh = self._mesh
         listed = await mesh.request(member, "members")
         for id in listed.keys() - {mesh.id, *(known.id for known in mesh.members())}:
-            rumour = Rumour(id, "alive", str(listed[id]), "")
-            self._begin(("prove", id), RETRY_S[1], partial(self._prove, rumour))
+            rumor = Rumor(id, "alive", str(listed[id]), "")
+            self._begin(("prove", id), RETRY_S[1], partial(self._prove, rumor))
 
     async def _join(self, member: Member) -> None:
         caller = await self._mesh.paths.direct(member.id)
@@ -260,9 +262,9 @@ class Scout:
         finally:
             member.probes.append(round_trip_s)
 
-    async def _note(self, addresses: list[str]) -> None:
-        self._noted = list(dict.fromkeys(addresses + self._noted))[:MOST_NOTED]
-        path, text = self._mesh.identity.folder / NOTED, "\n".join(self._noted) + "\n"
+    async def _save(self, addresses: list[str]) -> None:
+        self._saved = list(dict.fromkeys(addresses + self._saved))[:MAX_SAVED]
+        path, text = self._mesh.identity.folder / MEMBERS_FILE, "\n".join(self._saved) + "\n"
         try:
             await asyncio.to_thread(write_private, path, text.encode())
         except OSError as error:

@@ -16,7 +16,7 @@ from pandas.testing import assert_frame_equal
 from waiting import wait_until
 
 from vgd_kernel import Flow
-from vgd_kernel.engine.kept import KeptValues
+from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.plan import planner, process, sinks, sources, table, work
@@ -366,7 +366,7 @@ def test_a_pin_and_a_call_get_a_dataframe():
     with flow.run() as run:
         run.send("read", 1)
         assert run.wait(120)
-        ask = peek_questions(run.inspection.retention, KeptValues())["peek.pin"]
+        ask = peek_questions(run.inspection.retention, ValueCache())["peek.pin"]
         pin = engine_loop().watch(ask("keep"), lambda: None)
         assert_frame_equal(read_pin(pin)[0][0]["payload"], KEPT)
         assert_frame_equal(

@@ -15,7 +15,7 @@ from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
-from vgd_kernel.services.cluster.directory import DaskDirectory, OnCards, Sightings
+from vgd_kernel.services.cluster.directory import CardMerger, DaskDirectory, OnCards
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.uplinks import Uplinks
@@ -126,7 +126,7 @@ class DaskCluster:
             self._directory = DaskDirectory(
                 self.scheduler, every_s=self._settings.look_every_s, identity=identity
             )
-            sightings = Sightings(on_cards)
+            sightings = CardMerger(on_cards)
             async with self._door() as door_port, self._meshed(identity, door_port, sightings):
                 await self._directory.run(sightings.source())
         except Exception as error:  # boundary: the reason is shown with the workers
@@ -135,7 +135,7 @@ class DaskCluster:
 
     @asynccontextmanager
     async def _meshed(
-        self, identity: Identity | None, door_port: int, sightings: Sightings
+        self, identity: Identity | None, door_port: int, sightings: CardMerger
     ) -> AsyncIterator[None]:
         host, on_cards = self._settings.listen, sightings.source()
         try:

@@ -23,7 +23,7 @@ from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.card import DIALS_OUT, WorkerCard
 from vgd_kernel.services.mesh.config import split_address
-from vgd_kernel.services.mesh.connection import Stream, splice
+from vgd_kernel.services.mesh.connection import MeshStream, splice
 from vgd_kernel.services.mesh.roster import id_of
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
@@ -84,7 +84,7 @@ class Uplinks:
         """``see`` opens links to workers, and ``silent_s`` is the minimum heartbeat timeout."""
         self.devices: dict[str, Device] = {}
         self._links = links
-        self._addresses: dict[str, list[str]] = {}  # by mesh id, the newest first
+        self._addresses: dict[str, list[str]] = {}  # by mesh ID, the newest first
         self._is_deposed = False
         self._see = see
         self._silent_s = silent_s
@@ -178,12 +178,12 @@ class Uplinks:
 
     async def _carry(self, multiplexer: Multiplexer, pace: str) -> None:
         await multiplexer.run(
-            lambda name, streams: self._tasks.spawn(self._relay(name, Stream(*streams))),
+            lambda name, streams: self._tasks.spawn(self._relay(name, MeshStream(*streams))),
             ping_s=PACES[pace].ping_s,
             silent_s=max(PACES[pace].silent_s, self._silent_s),
         )
 
-    async def _relay(self, name: str, near: Stream) -> None:
+    async def _relay(self, name: str, near: MeshStream) -> None:
         try:
             await splice(near, await self.open_wires(name.removeprefix(WIRES)))
         except (VgdError, OSError, ValueError) as error:
@@ -202,11 +202,11 @@ class Uplinks:
         self._addresses[id] = [card.address, *(each for each in others if each in self._links)]
 
     def has_device(self, id: str) -> bool:
-        """Tell whether a linked device has a mesh id."""
+        """Return whether a linked device has a mesh ID."""
         return (link := self._link_of(id)) is not None and link.device is not None
 
-    async def open_wires(self, id: str) -> Stream:
-        """Connect to the wires of a linked worker, given its mesh id. CURVE stays end to end.
+    async def open_wires(self, id: str) -> MeshStream:
+        """Connect to the wires of a linked worker, given its mesh ID. CURVE stays end to end.
 
         Raises:
             PeerError: There is no such worker.
@@ -215,20 +215,20 @@ class Uplinks:
         if (link := self._link_of(id)) is None:
             raise PeerError("the worker is not connected")
         if link.device is not None:
-            return Stream(*link.device.multiplexer.open(WIRES))
+            return MeshStream(*link.device.multiplexer.open(WIRES))
         card = link.card
         if card.wires_key not in self._relays and card.can(DIALS_OUT):
             with contextlib.suppress(VgdError, TimeoutError):  # its own port will do then
                 async with awake_timeout(2 * PROBE_LIMIT_S):
                     await link.request("relay")
         if (multiplexer := self._relays.get(card.wires_key)) is not None:
-            return Stream(*multiplexer.open(WIRES))
+            return MeshStream(*multiplexer.open(WIRES))
         _, port = split_address(card.wires_address.removeprefix("tcp://"))
         async with awake_timeout(PROBE_LIMIT_S):
-            return Stream(*await asyncio.open_connection(card.host, port))
+            return MeshStream(*await asyncio.open_connection(card.host, port))
 
     def has_dialed_in(self, card: WorkerCard) -> bool:
-        """Tell whether the process of a directly announced card is connected as a device."""
+        """Return whether the process of a directly announced card is connected as a device."""
         return not card.uplink and any(it.card.token == card.token for it in self.devices.values())
 
     async def close(self) -> None:
@@ -242,7 +242,7 @@ async def _reaches(card: WorkerCard, identity: Identity) -> bool:
         for port in (card.port, card.pulse_port):
             async with awake_timeout(PROBE_LIMIT_S):
                 reader, writer = await asyncio.open_connection(card.host, port)
-            stack.callback(Stream(reader, writer).abort)
+            stack.callback(MeshStream(reader, writer).abort)
         async with awake_timeout(ANSWER_LIMIT_S):
             await writer.start_tls(identity.client_context("worker"))
         return identity.watch(writer)[1] == card.wires_key.encode()

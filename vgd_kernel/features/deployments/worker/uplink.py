@@ -24,7 +24,7 @@ from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIR
 from vgd_kernel.features.deployments.uplink.pace import METERED, PACES, STANDARD
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.mesh.config import split_address
-from vgd_kernel.services.mesh.connection import Stream, splice
+from vgd_kernel.services.mesh.connection import MeshStream, splice
 from vgd_kernel.services.mesh.listener import Listener, adopt
 from vgd_kernel.services.mesh.roster import id_of
 from vgd_kernel.services.security.reasons import tls_reason
@@ -244,7 +244,7 @@ class Uplink:
                 self._connected.clear()
 
     def _accept(self, name: str, streams: Streams) -> None:
-        far = Stream(*streams)
+        far = MeshStream(*streams)
         if name == LINK and self.pace:
             ours, theirs = socket.socketpair()
             server = f"{self.server} at {self._door}"
@@ -257,10 +257,10 @@ class Uplink:
                 logger.error("The server rejected this worker: %s", name.removeprefix(NOTICE))
             far.abort()
 
-    async def _receive_wires(self, far: Stream) -> None:
+    async def _receive_wires(self, far: MeshStream) -> None:
         with contextlib.suppress(OSError):  # the sender tries again
             near = await asyncio.open_connection(LOOPBACK, self._exchange.relay_port)
-            await splice(Stream(*near), far)
+            await splice(MeshStream(*near), far)
 
     async def open_relay(self) -> None:
         """Connect for wires only, if that is possible."""
@@ -317,12 +317,12 @@ class ServerDetour:
     async def _stop(self) -> None:
         await cancel_and_wait(self._serving)
 
-    async def _carry(self, near: Stream) -> None:
+    async def _carry(self, near: MeshStream) -> None:
         if (left_s := self._due_s - time.monotonic()) > 0:  # ZeroMQ itself would retry at once
             await asyncio.sleep(min(left_s, 1.0))
             return
         try:
-            far = Stream(*await self._connect())
+            far = MeshStream(*await self._connect())
         except (OSError, ValueError):
             self._due_s = time.monotonic() + 1.0
             return

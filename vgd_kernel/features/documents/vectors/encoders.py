@@ -21,7 +21,7 @@ from weakref import WeakValueDictionary
 import numpy as np
 from numpy.typing import NDArray
 
-from vgd_kernel.engine.collector import give_back
+from vgd_kernel.engine.collector import trim_memory
 from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.documents.vectors.cores import one_core
 from vgd_kernel.features.documents.vectors.model_files import ModelFiles, model_files
@@ -146,7 +146,7 @@ class Encoder:
         self._tokenizer.enable_truncation(MAX_TOKENS)
         with files.weights.open("rb") as file:
             self.fingerprint = hashlib.file_digest(file, "sha256").hexdigest()
-        give_back()  # loading leaves a second copy of the weights behind
+        trim_memory()  # loading leaves a second copy of the weights behind
 
     def __call__(self, *texts: str) -> Array:
         """Return the network's output for a text, or for a pair."""
@@ -160,7 +160,7 @@ class Encoder:
                 return [work(text) for text in texts]
             with ThreadPoolExecutor(THREADS, thread_name_prefix="vgd-encoder") as threads:
                 results = list(threads.map(work, texts))
-        give_back()
+        trim_memory()
         return results
 
 

@@ -18,7 +18,7 @@ from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.engine.contexts import GLOBAL
 from vgd_kernel.engine.deployment import Deployed
 from vgd_kernel.engine.differences import DeployKind, differences
-from vgd_kernel.engine.islands import Promises, find_islands
+from vgd_kernel.engine.islands import Guarantees, find_islands
 from vgd_kernel.engine.references import References
 from vgd_kernel.engine.snapshot import HELD
 from vgd_kernel.features.nodered.processes.child import Child
@@ -272,7 +272,7 @@ class SpreadRun:
 
     def _islands(self, whole: Plan) -> Collection[str]:
         demand = self._options.services.get(NodeRedDemand)
-        return find_islands(whole, Promises(), demand.reason).reasons if demand else ()
+        return find_islands(whole, Guarantees(), demand.reason).reasons if demand else ()
 
     def _adopt(self, whole: Plan, plan: ProcessPlan) -> None:
         self._whole, self._plan, self._owners = whole, plan, owners_of(whole.flow)

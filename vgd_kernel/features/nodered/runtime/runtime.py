@@ -16,7 +16,7 @@ from typing import Any, Literal
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.collector import collector
-from vgd_kernel.engine.ledger import Keeper
+from vgd_kernel.engine.ledger import StateKeeper
 from vgd_kernel.features.community.renewals import CredentialsFile
 from vgd_kernel.features.nodered.runtime.entries import accepted, read_entries
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
@@ -63,7 +63,7 @@ class Runtime:
         registry: Registry,
         options: RunOptions,
         *,
-        keep: Callable[[], Keeper] | None = None,
+        keep: Callable[[], StateKeeper] | None = None,
         spreading: Spreading | None = None,
     ) -> None:
         """Take the parts; `open` does the rest.

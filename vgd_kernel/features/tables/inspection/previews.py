@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
-from vgd_kernel.engine.confining import asked_policy
+from vgd_kernel.engine.confining import flow_policy
 from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
 from vgd_kernel.features.tables.inspection.upstream import (
     LastMessages,
@@ -133,7 +133,7 @@ class TablePreviews:
         others = [each for each in flow if each["id"] != entry["id"]]
         plan, node = self._compile(flow, entry)
         upstream = Upstream(
-            plan, asked_policy(plan), self._last, addresses, locate=file_locator(service),
+            plan, flow_policy(plan), self._last, addresses, locate=file_locator(service),
             variables=lambda: service(Variables),
         )  # fmt: skip
         answer: dict[str, Any] = {"terms": [asdict(t) for t in getattr(node.config, "terms", ())]}
