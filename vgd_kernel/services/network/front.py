@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import hmac
 import secrets
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from functools import partial
@@ -22,9 +21,11 @@ from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.port_holders import Holder
 from vgd_kernel.services.network.tunnel import (
+    HELLO_LIMIT_S,
     Streams,
     Tunnel,
     UnreachableError,
+    listen,
     open_tunnel,
     read_frame,
     refuse,
@@ -32,33 +33,6 @@ from vgd_kernel.services.network.tunnel import (
     write_frame,
 )
 from vgd_kernel.system.http import LOOPBACK
-from vgd_kernel.system.tasks import TaskSet
-
-HELLO_LIMIT_S = 5.0
-"""A connection that does not show its token within this time is closed."""
-
-
-@contextlib.asynccontextmanager
-async def _listening(token: str, serve: Callable[[Streams], Any]) -> AsyncIterator[int]:
-    """Serve loopback connections that show a token while the block runs; yield the port."""
-    tasks = TaskSet("front")
-
-    async def admit(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with contextlib.closing(writer), contextlib.suppress(TimeoutError):
-            hello = await asyncio.wait_for(read_frame(reader, has_body=False), HELLO_LIMIT_S)
-            shown = str((hello or {}).get("token", "")).encode(errors="replace")
-            if hmac.compare_digest(shown, token.encode()):
-                await serve((reader, writer))
-
-    def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        tasks.spawn(admit(reader, writer))
-
-    server = await asyncio.start_server(accept, LOOPBACK, 0)
-    try:
-        yield server.sockets[0].getsockname()[1]
-    finally:
-        server.close()
-        await tasks.close()
 
 
 def _claims(rows: Iterable[Sequence[Any]]) -> list[Claim]:
@@ -79,7 +53,7 @@ class Front:
     async def open(self, folder: Path) -> AsyncIterator[None]:
         """Forward requests to the deployments of a folder while the block runs."""
         server, token = self._server, secrets.token_urlsafe(24)
-        async with _listening(token, self._follow) as port:
+        async with listen(token, self._follow) as port:
             host = server.settings.http_host
             holder = Holder("server", host, server.port, str(folder), port, token)
             await asyncio.to_thread(server.holders.record, holder)
@@ -159,7 +133,7 @@ class FrontLink:
             OSError: The front is not there.
         """
         token, holder = secrets.token_urlsafe(24), self.holder
-        async with _listening(token, partial(serve_tunnel, find=lambda target: app)) as port:
+        async with listen(token, partial(serve_tunnel, find=lambda target: app)) as port:
             async with asyncio.timeout(HELLO_LIMIT_S):
                 reader, writer = await open_tunnel(LOOPBACK, holder.control_port, holder.token)
             with contextlib.closing(writer):

@@ -11,13 +11,15 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import hmac
 import json
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from typing import Any
 
 from vgd_kernel.model.network import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send, send_answer
+from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.rpc import framed, read_framed
 from vgd_kernel.system.tasks import TaskSet
 
@@ -34,6 +36,9 @@ QUEUED_EVENTS = 4
 
 LARGEST_HEAD_BYTES = 16 * 1024 * 1024
 """Largest JSON object of a frame; a list of all routes is the longest one."""
+
+HELLO_LIMIT_S = 5.0
+"""A connection that does not show its token within this time is closed."""
 
 _SCOPE = (
     "type", "asgi", "http_version", "method", "scheme", "path", "root_path", "client", "server",
@@ -153,13 +158,8 @@ class Tunnel:
             while not is_complete and (event := await read_frame(reader)) and not has_left:
                 is_started, is_complete = True, _ends_response(event)
                 await send(event)
-            if is_complete or has_left:
-                return
-            if not is_started:
-                await refuse(scope, send, 502, "The worker was lost before it responded.")
-            elif scope["type"] == "websocket":
-                await send({"type": "websocket.close", "code": 1012})  # "service restart"
-            # an HTTP response stays incomplete, so the server cuts the caller's connection
+            if not is_complete and not has_left:
+                await self.on_lost(scope, send, is_started=is_started)
         except OSError:
             is_complete = False  # the caller has left
         finally:
@@ -170,6 +170,14 @@ class Tunnel:
                 self._idle.append((reader, writer))
             else:
                 writer.close()
+
+    async def on_lost(self, scope: Any, send: Send, *, is_started: bool) -> None:
+        """Finish a request whose connection ended before its response was complete."""
+        if not is_started:
+            await refuse(scope, send, 502, "The worker was lost before it responded.")
+        elif scope["type"] == "websocket":
+            await send({"type": "websocket.close", "code": 1012})  # "service restart"
+        # an HTTP response stays incomplete, so the server cuts the caller's connection
 
     async def _acquire(self) -> Streams:
         while self._idle:
@@ -206,6 +214,29 @@ async def enter_tunnel(streams: Streams, token: str) -> Streams:
         writer.transport.abort()
         raise
     return reader, writer
+
+
+@contextlib.asynccontextmanager
+async def listen(token: str, serve: Callable[[Streams], Any]) -> AsyncIterator[int]:
+    """Serve loopback connections that show a token while the block runs; yield the port."""
+    tasks = TaskSet("tunnel listener")
+
+    async def admit(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with contextlib.closing(writer), contextlib.suppress(TimeoutError):
+            hello = await asyncio.wait_for(read_frame(reader, has_body=False), HELLO_LIMIT_S)
+            shown = str((hello or {}).get("token", "")).encode(errors="replace")
+            if hmac.compare_digest(shown, token.encode()):
+                await serve((reader, writer))
+
+    def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        tasks.spawn(admit(reader, writer))
+
+    server = await asyncio.start_server(accept, LOOPBACK, 0)
+    try:
+        yield server.sockets[0].getsockname()[1]
+    finally:
+        server.close()
+        await tasks.close()
 
 
 async def serve_tunnel(streams: Streams, find: Callable[[str], AsgiApp | None]) -> None:

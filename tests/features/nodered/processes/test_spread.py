@@ -15,6 +15,7 @@ from vgd_kernel.features.nodered.runtime import RuntimeFiles
 from vgd_kernel.model import installed
 from vgd_kernel.settings import read_settings
 
+ORIGIN = "https://plant.example"
 COUNT = """
 for store, key in ((flow, "flow"), (context, "node")):
     store.set(key, (store.get(key) or 0) + 1)
@@ -29,6 +30,8 @@ def tab(id, code=COUNT):
     nodes = [
         {"id": "in", "type": "http in", "url": f"/{id}/count", "wires": [[f"{id}-count"]]},
         {"id": "count", "type": "python", "code": code, "wires": [[f"{id}-out"]]},
+        {"id": "body", "type": "http in", "url": f"/{id}/body", "method": "post",
+         "wires": [[f"{id}-out"]]},
         {"id": "out", "type": "http response", "wires": []},
         {"id": "press", "type": "inject", "payloadType": "bin", "payload": "[1,2]",
          "wires": [[f"{id}-debug"]]},
@@ -72,7 +75,7 @@ class Served:
 
     async def echoes(self, id):
         async with self.session.ws_connect(f"/{id}/ws") as socket:
-            texts = [str(number) for number in range(150)]  # more than one window
+            texts = [str(number) for number in range(150)]
             for text in texts:
                 await socket.send_str(text)
             return [await socket.receive_str() for _ in texts] == texts
@@ -90,7 +93,8 @@ async def hear(socket, topic):
 async def test_tabs_on_several_processes_behave_as_on_one(tmp_path):
     flows = [*tab("a"), *tab("b")]
     (tmp_path / "flows.json").write_text(json.dumps(flows), "utf-8")
-    values = {"network": {"http_port": 0}, "serve": {"processes": 2, "state": "state.sqlite"}}
+    network = {"http_port": 0, "http_body_limit_bytes": 1000, "http_node_cors": ORIGIN}
+    values = {"network": network, "serve": {"processes": 2, "state": "state.sqlite"}}
     settings = read_settings(tmp_path, {}).with_values(values)
     runtime = await open_runtime(settings, RuntimeFiles(tmp_path), installed())
     try:
@@ -122,12 +126,26 @@ async def scenario(served, flows):
     assert await served.echoes("b")
     assert await served.get("/context/node/a-count/node") == {"msg": "1", "format": "number"}
     assert await served.get("/a/nothing") == 404
+    for body, status in ((b'{"n": 1}', 200), (b" " * 2000, 413)):
+        headers = {"Content-Type": "application/json", "Origin": ORIGIN}
+        async with served.session.post("/b/body", data=body, headers=headers) as answer:
+            assert answer.status == status
+            assert answer.headers.getall("Access-Control-Allow-Origin") == [ORIGIN]
+            assert status != 200 or await answer.json() == {"n": 1}
     async with served.session.get("/metrics") as metrics:
         assert 'node="b-count"' in await metrics.text()
 
     # 2. a process that is killed comes back with its contexts; the other one never noticed
     before = await served.processes()
-    os.kill(before["a"]["pid"], signal.SIGKILL)
+    async with served.session.ws_connect("/a/ws") as socket:
+        await socket.send_bytes(b"\0")
+        assert await socket.receive_bytes() == b"\0"
+        os.kill(before["a"]["pid"], signal.SIGSTOP)
+        waiting = asyncio.ensure_future(served.get("/a/count"))
+        assert await served.get("/a/nothing") == 404
+        os.kill(before["a"]["pid"], signal.SIGKILL)
+        assert await waiting == 503
+        assert (await socket.receive()).data == 1000
     await until_value(served.processes, lambda now: now["a"]["pid"] not in (0, before["a"]["pid"]))
     assert await until_value(lambda: served.get("/a/count"), lambda it: it != 503) == [2, 2]
     assert await served.get("/b/count") == [2, 2]

@@ -14,12 +14,12 @@ from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.nodered.admin.encoding import Encoded
 from vgd_kernel.features.nodered.processes.link import Link, LinkError
 from vgd_kernel.features.nodered.processes.values import Value
-from vgd_kernel.features.nodered.processes.web import FarRoutes
+from vgd_kernel.features.nodered.processes.web import ChildRoutes
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.system.process import Restarts, describe_exit, kill_group, start
 
 logger = logging.getLogger(__name__)
@@ -69,13 +69,13 @@ class Child:
     """
 
     def __init__(
-        self, number: int, command: Sequence[str], parent: Parent, server: HttpServer
+        self, number: int, command: Sequence[str], parent: Parent, server: FlowHttpServer
     ) -> None:
         """Start the process; ``command`` gets the file descriptor of its link as an argument."""
         self.number = number
         self.pid = self.restarts = 0
         self.link = Link()
-        self.routes = FarRoutes(server)
+        self.routes = ChildRoutes(server)
         self.problems: tuple[Problem, ...] = ()
         self.started = asyncio.Event()
         self._command, self._parent = command, parent

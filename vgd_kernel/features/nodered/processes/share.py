@@ -7,6 +7,7 @@ import logging
 import time
 from collections import deque
 from collections.abc import Callable, Container, Mapping
+from contextlib import AsyncExitStack
 from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Any
 
@@ -17,7 +18,7 @@ from vgd_kernel.features.nodered.admin.context_query import ContextQuery
 from vgd_kernel.features.nodered.admin.encoding import encode
 from vgd_kernel.features.nodered.processes.link import Link
 from vgd_kernel.features.nodered.processes.values import Changes, Value, park
-from vgd_kernel.features.nodered.processes.web import FarServer
+from vgd_kernel.features.nodered.processes.web import ChildServer
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import UNDEFINED, Message
@@ -51,6 +52,7 @@ class Share:
         self._link, self._equip = link, equip
         self._events = _Events(link)
         self._turn = asyncio.Lock()
+        self._listening = AsyncExitStack()  # open until the process exits
         self._run: Run
         self._changes: Changes | None = None
         self._timer: asyncio.TimerHandle | None = None
@@ -71,7 +73,9 @@ class Share:
 
         async with self._turn:
             registry, options = self._equip(setup)
-            server = FarServer(self._link, setup["port"], setup["root"], setup["scheme"])
+            network = options.services[HttpServer].settings
+            server = ChildServer(self._link, network, setup["port"], setup["root"], setup["scheme"])
+            await self._listening.enter_async_context(server.open())
             options = replace(
                 options,
                 services={**options.services, HttpServer: server},
