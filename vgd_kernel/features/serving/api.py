@@ -98,7 +98,7 @@ class _Routes:
         return answer(job.to_json(), 202, {"Location": f"/jobs/{job.id}"})
 
     async def job(self, id: str, wait_s: Annotated[float, Query(ge=0, le=60)] = 0) -> Response:
-        """Tell how far a job is, with its `result` or `error`; wait so long for its end."""
+        """Return a job's progress and `result` or `error`; wait up to `wait_s` for it."""
         job = self._jobs.get(id)
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(job.ended.wait(), wait_s)

@@ -34,7 +34,7 @@ class Worker(Protocol):
 
 
 class Shipment(msgspec.Struct, frozen=True):
-    """The versions of one model that a server has sent; a `Catalogue`."""
+    """The versions of one model that a server has sent; a `Catalog`."""
 
     registry: str
     versions: list[Version]
