@@ -71,7 +71,7 @@ def test_replicas_follow_a_queue_that_lasts_and_end_when_they_are_spare():
         (76, 2, 0, 0, 1), (77, 1, 0, 0, 1), (999, 1, 0, 0, 1),
     ]  # fmt: skip
     for now_s, replicas, busy, waiting, count in looks:
-        assert scaler.look(now_s, replicas=replicas, busy=busy, waiting=waiting) == count, now_s
+        assert scaler.desired(now_s, replicas=replicas, busy=busy, waiting=waiting) == count, now_s
 
 
 @pytest.mark.asyncio

@@ -27,7 +27,12 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from vgd_kernel.features.serving import bodies, open_inference
 from vgd_kernel.features.serving.batching import MAX_WAITING_ROWS, Batcher
-from vgd_kernel.features.serving.bodies import PredictRequest, PredictResponse, answer, documented
+from vgd_kernel.features.serving.bodies import (
+    PredictRequest,
+    PredictResponse,
+    documented,
+    json_response,
+)
 from vgd_kernel.features.serving.errors import (
     BusyError,
     DataError,
@@ -85,7 +90,7 @@ class _Routes:
         rows, is_single = rows_of(plain(body.data), batcher.version.signature)
         result = prediction_of(batcher.version, await self._run(batcher, rows), is_single=is_single)
         fields = result.model, result.model_type, result.version, result.prediction, result.outputs
-        return answer(PredictResponse(*fields, body.node_id))
+        return json_response(PredictResponse(*fields, body.node_id))
 
     async def start_job(self, request: Request) -> Response:
         """Predict in the background. Fetch the result from the address in `Location`."""
@@ -95,27 +100,27 @@ class _Routes:
         rows, is_single = rows_of(data, batcher.version.signature)
         _check_count(rows, bodies.MAX_JOB_ROWS, "Split them into several jobs.")
         job = self._jobs.start(batcher, rows, node_id=body.node_id, is_single=is_single)
-        return answer(job.to_json(), 202, {"Location": f"/jobs/{job.id}"})
+        return json_response(job.to_json(), 202, {"Location": f"/jobs/{job.id}"})
 
     async def job(self, id: str, wait_s: Annotated[float, Query(ge=0, le=60)] = 0) -> Response:
         """Return a job's progress and `result` or `error`; wait up to `wait_s` for it."""
         job = self._jobs.get(id)
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(job.ended.wait(), wait_s)
-        return answer(job.to_json())
+        return json_response(job.to_json())
 
     async def remove_job(self, id: str) -> Response:
         """Cancel a job, or drop its result."""
-        return answer({"id": id, "state": (await self._jobs.remove(id)).state})
+        return json_response({"id": id, "state": (await self._jobs.remove(id)).state})
 
     async def health(self) -> Response:
         """Return `ok` if all selected versions are active, and otherwise `degraded`."""
         is_degraded = any(each.problem for each in self._predictors.values())
-        return answer({"status": "degraded" if is_degraded else "ok"})
+        return json_response({"status": "degraded" if is_degraded else "ok"})
 
     async def models(self) -> Response:
         """List each model's versions with their traffic shares, replicas and any problem."""
-        return answer([_status(each) for each in self._predictors.values()])
+        return json_response([_status(each) for each in self._predictors.values()])
 
     async def metrics(self) -> Response:
         """Return the metrics in Prometheus format."""
@@ -123,18 +128,18 @@ class _Routes:
 
     async def server_metadata(self) -> Response:
         """Describe the server."""
-        return answer({"name": "visualgriddev", "version": _VERSION, "extensions": []})
+        return json_response({"name": "visualgriddev", "version": _VERSION, "extensions": []})
 
     async def server_ready(self) -> Response:
         """Report that the server is ready; it listens only after its models are loaded."""
-        return answer({"live": True, "ready": True})
+        return json_response({"live": True, "ready": True})
 
     async def model_metadata(self, name: str, request: Request) -> Response:
         """Describe a model: its versions, inputs and outputs."""
         self._predictor(name)
         version = await asyncio.to_thread(self._registry.version, name, _number(request))
         versions = await asyncio.to_thread(self._registry.versions, name)
-        return answer(open_inference.metadata(version, versions))
+        return json_response(open_inference.metadata(version, versions))
 
     async def model_ready(self, name: str, request: Request) -> Response:
         """Report whether a model is ready, loading an inactive version if necessary."""
@@ -145,15 +150,15 @@ class _Routes:
         except UnknownModelError:
             raise
         except VgdError as error:
-            return answer({"name": name, "ready": False, "error": str(error)}, 400)
-        return answer({"name": name, "ready": True})
+            return json_response({"name": name, "ready": False, "error": str(error)}, 400)
+        return json_response({"name": name, "ready": True})
 
     async def infer(self, name: str, request: Request) -> Response:
         """Predict the rows of some tensors."""
         body = await bodies.read(request, InferenceRequest)
         batcher = await self._predictor(name).choose(_number(request))
         outputs = await self._run(batcher, open_inference.rows_in(body, batcher.version))
-        return answer(open_inference.response(body, batcher.version, outputs))
+        return json_response(open_inference.response(body, batcher.version, outputs))
 
     async def handle_error(self, request: Request, error: Exception) -> Response:
         """Convert any failure to an Open Inference Protocol error response."""
@@ -166,7 +171,7 @@ class _Routes:
             first = error.errors()[0]
             status, text = 400, f"{first['loc'][-1]}: {first['msg']}."
         self._metrics.failed(status)
-        return answer({"error": text.encode(errors="replace").decode()}, status, headers)
+        return json_response({"error": text.encode(errors="replace").decode()}, status, headers)
 
     async def _run(self, batcher: Batcher, rows: Rows) -> Outputs:
         _check_count(rows, bodies.MAX_ROWS, "Send them to /jobs.")

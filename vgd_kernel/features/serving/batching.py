@@ -177,7 +177,7 @@ class Batcher:
         scaler = Scaler(self._capacity.least, self._capacity.most)
         while True:
             await asyncio.sleep(SCALE_EVERY_S)
-            count = scaler.look(
+            count = scaler.desired(
                 time.monotonic(),
                 replicas=self.replicas,
                 busy=len(self._busy),

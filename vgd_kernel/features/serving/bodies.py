@@ -75,7 +75,9 @@ async def read(request: Request, kind: type[BodyT]) -> BodyT:
         ) from None
 
 
-def answer(content: Any, status: int = 200, headers: dict[str, str] | None = None) -> Response:
+def json_response(
+    content: Any, status: int = 200, headers: dict[str, str] | None = None
+) -> Response:
     """Return a JSON response; NaN becomes null.
 
     Raises:

@@ -22,7 +22,7 @@ class Scaler:
     _queued_since_s: float | None = None
     _spare_since_s: float | None = None
 
-    def look(self, now_s: float, *, replicas: int, busy: int, waiting: int) -> int:
+    def desired(self, now_s: float, *, replicas: int, busy: int, waiting: int) -> int:
         """Return the desired number of replicas.
 
         Args:
