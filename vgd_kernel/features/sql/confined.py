@@ -1,4 +1,4 @@
-"""An embedded database in a confined worker, which is killed when it oversteps its limits."""
+"""Runs an embedded database in a sandboxed process, which is killed if it exceeds its limits."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
     from vgd_kernel.features.sql.session import Session
 
 MOST_ROUNDS = 8
-"""Runs of one transaction; each level of nested model functions takes one or two."""
+"""Most attempts at one transaction; each level of nested model functions takes one or two."""
 
 _CGROUPS = ("/proc/self/cgroup", "/sys/fs/cgroup")
 """DuckDB does not start when it sees these and may not read them."""
 
 KILL_AFTER_S = 1.0
-"""Beyond the node's own time limit, so that an engine that stops by itself keeps its tables."""
+"""Grace period after the node's timeout, so that an engine that stops itself keeps its tables."""
 
 _PARSERS: dict[str, Callable[[str], Any]] = {
     "Decimal": Decimal,
@@ -45,10 +45,9 @@ class ConfinedConnection:
     def __init__(
         self, database: Database, ask: AskModel, policy: Policy, sandboxes: Sandboxes
     ) -> None:
-        """Start nothing yet."""
         self._database, self._ask = database, ask
         self._turn = asyncio.Lock()
-        # a file may be replaced, so the worker sees its folder; DuckDB keeps to the files
+        # a file may be replaced, so the worker sees its folder; DuckDB allows only the files
         parents = (Path(path).resolve().parent for path in database.readable)
         folders = dict.fromkeys(filter(None, (database.directory, *map(str, parents))))
         self._place = sandboxes.open(
@@ -103,7 +102,7 @@ class ConfinedConnection:
         )
 
     async def _answers(self, missing: Sequence[Sequence[Any]]) -> list[Any]:
-        # which rows need a prompt answered may depend on the vectors, and prompts cost money
+        # embed first: the vectors may decide which rows need a prompt, and prompts cost money
         missing = [each for each in missing if each[0] != "prompt"] or missing
         answers: list[Any] = []
         try:
@@ -142,7 +141,7 @@ def _unpacked(rows: list[list[Any]], converted: Sequence[Any], tables: Sequence[
 
 
 def open_session(database: Mapping[str, Any]) -> Session:
-    """Return the session of a worker; called there."""
+    """Create the session; called inside the sandbox."""
     from vgd_kernel.features.sql.session import Session
 
     if database["directory"]:

@@ -1,7 +1,7 @@
-"""DuckDB for the sql node, with the functions that ask models.
+"""The DuckDB driver, with bulk inserts and the SQL functions that call models.
 
-Connections of one process to one file share an instance, with its settings and its functions. So
-all open it alike, and each reaches its own functions through temporary macros.
+A process's connections to one file share an instance, including its settings and functions. They
+must therefore all open it the same way, and each reaches its functions through temporary macros.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ _CONFINED: dict[str, Any] = {
 _READING = frozenset({"SELECT", "EXPLAIN", "PRAGMA", "MULTI"})
 _COUNTING = frozenset({"INSERT", "UPDATE", "DELETE", "MERGE_INTO"})
 _INSIDE = _READING | _COUNTING | {"CREATE", "CREATE_FUNC", "ALTER", "DROP"}
-"""Kinds of statements that write to no other place than the database."""
+"""Statement types that write nowhere but to the database."""
 
 _VEC0 = re.compile(r"(?is)\bCREATE\s+VIRTUAL\s+TABLE\s+([^(]{1,300}?)\sUSING\s+vec0\b")
 _MACROS = """
@@ -71,7 +71,6 @@ class DuckDriver:
     def __init__(
         self, database: Database, functions: ModelFunctions, is_late: Callable[[], bool]
     ) -> None:
-        """Take what tells that the time is up."""
         self._database, self._functions, self._is_late = database, functions, is_late
         self._registered: list[str] = []
         self._loaded: set[str] = set()
@@ -90,7 +89,7 @@ class DuckDriver:
             f"{prefix}similar", self._similar, ["VARCHAR", "FLOAT[]", "VARCHAR"], "DOUBLE"
         )
         connection.execute(_MACROS.format(prefix=prefix))
-        connection.execute("SET python_enable_replacements = false")  # our variables are no tables
+        connection.execute("SET python_enable_replacements = false")  # don't expose our variables
         if self._database.is_confined:
             if self._database.readable:  # DuckDB takes the list only while external access is on
                 connection.execute("SET temp_directory = ?", [tempfile.gettempdir()])
@@ -116,7 +115,7 @@ class DuckDriver:
             except duckdb.IOException as error:
                 if "lock" not in str(error) or database.is_preview or self._is_late():
                     raise
-            time.sleep(0.02)  # nothing tells when another process lets go of the file
+            time.sleep(0.02)  # poll: there is no notification when the lock is released
 
     def _register(
         self, name: str, function: Callable[..., list[Any]], takes: list[Any], gives: Any
@@ -249,7 +248,7 @@ class DuckDriver:
                     )
 
     def _kind(self, text: str, verb: str) -> str:
-        """Return what DuckDB takes a statement for, having refused what may not run."""
+        """Return DuckDB's type for a statement, or raise if it may not run."""
         database = self._database
         if text not in self._kinds:
             parsed = self._connection.extract_statements(text)
@@ -281,7 +280,7 @@ class DuckDriver:
         if commit:
             self._connection.commit()
         else:
-            with contextlib.suppress(duckdb.TransactionException):  # it has ended by itself
+            with contextlib.suppress(duckdb.TransactionException):  # already ended
                 self._connection.rollback()
             with contextlib.suppress(duckdb.Error):
                 self._restore_zone()

@@ -22,12 +22,12 @@ _PARSERS: dict[str, Callable[[Any], Any]] = {
 
 
 def fits_float(value: Decimal | None) -> bool:
-    """Tell whether a float shows all digits of a decimal."""
+    """Return whether a float preserves all digits of a decimal."""
     return value is None or not value.is_finite() or Decimal(repr(float(value))) == value
 
 
 def restored(cells: list[Any], declared: str) -> list[Any]:
-    """Return a column of SQLite in its declared type, unless some value is not of that type."""
+    """Convert a SQLite column to its declared type, unless some value does not fit."""
     parse = _PARSERS.get(declared.upper())
     if match := re.fullmatch(
         r"(?i)(?:DECIMAL|DECIMAL REAL|NUMERIC)\s*\(\d+,\s*(\d\d?)\)", declared

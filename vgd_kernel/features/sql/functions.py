@@ -1,7 +1,8 @@
-"""The SQL functions that ask models: ``embed``, ``similar`` and ``complete``.
+"""The SQL functions that call models: ``embed``, ``similar`` and ``complete``.
 
-In this process they ask at once. A confined worker cannot call back, so there they note what is
-missing and go on with a stand-in; the transaction is rolled back and runs again with the answers.
+In this process they call the model directly. A sandboxed process cannot call back, so there they
+record the missing request and return a placeholder. The transaction is then rolled back and rerun
+with the responses.
 """
 
 from __future__ import annotations
@@ -16,22 +17,22 @@ from vgd_kernel.features.sql.model import Purpose, SqlError
 Fetch = Callable[[Purpose, Sequence[str]], list[Any]]
 
 MOST_REMEMBERED = 20_000
-"""Vectors that stay from one transaction to the next: 30 MB with the default model."""
+"""Most vectors cached between transactions: 30 MB with the default model."""
 
 PENDING = "\ue000pending\ue000"
-"""Stands in for the answer to a prompt; a text that is made of it is not worth asking about."""
+"""Placeholder for a prompt's response; strings that contain it are not sent to a model."""
 
 
 class ModelFunctions:
     """The functions of one connection. Each takes a column of values, and NULL gives NULL.
 
     Attributes:
-        missing: What could not be asked, in order.
-        failure: What a function raised last; DuckDB passes on only its text.
+        missing: The requests that could not be made, in order.
+        failure: The last exception from a function; DuckDB passes on only its message.
     """
 
     def __init__(self, fetch: Fetch | None) -> None:
-        """Take what asks the models; None in a confined worker."""
+        """``fetch`` calls the models; it is None in a sandbox."""
         self._fetch = fetch
         self._vectors: dict[tuple[Purpose, str], Any] = {}
         self._replies: dict[tuple[Purpose, str], Any] = {}
@@ -39,7 +40,7 @@ class ModelFunctions:
         self.failure: Exception | None = None
 
     def begin(self, answers: Sequence[Sequence[Any]]) -> None:
-        """Begin a transaction; with (purpose, text, answer) of what was missing, begin it again."""
+        """Begin a transaction, or retry one with (purpose, text, answer) for `missing`."""
         self.missing, self.failure = {}, None
         if not answers:
             self._replies.clear()

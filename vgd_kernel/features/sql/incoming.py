@@ -1,4 +1,4 @@
-"""The tables in a message, in the form in which an engine loads them."""
+"""Converts the tables and parameters of a message to the form in which an engine loads them."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ _TYPES = {
     "double": "DOUBLE PRECISION", "date": "DATE", "timestamp": "TIMESTAMP", "time": "TIME",
     "duration": "INTERVAL", "binary": "BYTEA", "large_binary": "BYTEA",
 }  # fmt: skip
-"""By the beginning of the name of an Arrow type; the first match counts."""
+"""Maps prefixes of Arrow type names to SQL types; the first match wins."""
 
 NUMERIC = re.compile(r"(?i)\w*INT(EGER)?\b|DECIMAL|NUMERIC|DOUBLE|FLOAT|REAL")
 TEMPORAL = re.compile(r"(?i)DATE|TIMESTAMP")
 
 
 class Incoming(NamedTuple):
-    """A table of a message.
+    """A table from a message.
 
     Attributes:
-        columns: The SQL type of each.
-        data: An Arrow table for DuckDB, else rows; or why an optional one is no table.
+        columns: Maps column names to SQL types.
+        data: An Arrow table for DuckDB, else rows; or the error if an optional one is invalid.
         is_optional: It is a list within an object, which may be meant as a parameter; a stored
-            table of its name is used instead.
+            table with its name takes precedence.
         zones: The time zones of its columns.
     """
 
@@ -80,19 +80,19 @@ class Incoming(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Bound:
-    """What a message gives to a script: the values of each run, and tables."""
+    """A message's input to a script: the parameters of each run, and tables."""
 
     rows: list[list[Any]]
     tables: list[Incoming]
 
 
 def quoted(name: str) -> str:
-    """Return a name as an identifier of SQL."""
+    """Quote a name as a SQL identifier."""
     return '"' + name.replace('"', '""') + '"'
 
 
 def is_table(value: Any) -> bool:
-    """Tell whether a value is a table of pandas, polars or Arrow, or a list of objects."""
+    """Return whether a value is a pandas, polars or Arrow table, or a list of objects."""
     if isinstance(value, list):
         return all(isinstance(row, Mapping) for row in value)
     return hasattr(value, "columns")
@@ -130,7 +130,7 @@ def bind(script: Script, arguments: Any, database: Database) -> Bound:
 
 
 def keeping_types(database: Database, messages: list[Bound]) -> Database:
-    """Return how to shape the results: with the decimals and the time zone that came in."""
+    """Return settings under which results keep the input's decimals and time zone."""
     zones = {zone for each in messages for table in each.tables for zone in table.zones}
     if len(zones) == 1:
         database = replace(database, zone=zones.pop())

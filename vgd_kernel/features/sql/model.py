@@ -1,4 +1,4 @@
-"""Databases as the sql node sees them, and which of them a policy allows."""
+"""Database settings, protocols and errors of the sql node, and their sandbox policy checks."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ Output = Literal["rows", "dataframe", "arrow"]
 IfExists = Literal["append", "replace", "fail"]
 
 Purpose = Literal["passage", "question", "prompt"]
-"""What a text is to a model: the first two are embedded, a prompt is answered."""
+"""The use of a string: passages and questions are embedded, and a prompt is completed."""
 
 AskModel = Callable[[Purpose, Sequence[str]], Awaitable[list[Any]]]
-"""Returns an answer for each text: the bytes of a float32 vector, or a text for a prompt."""
+"""Returns a result per string: the bytes of a float32 vector, or the response to a prompt."""
 
 _ADDRESS = re.compile(r"[\w+]+://(?:.*@)?([^/?@]*)")
 _PLAIN_POSTGRESQL = re.compile(
@@ -30,33 +30,32 @@ _PLAIN_POSTGRESQL = re.compile(
 
 
 class SqlError(FlowError):
-    """A database did not do what it was asked.
+    """A database operation failed.
 
     Attributes:
         code: ``sql``, ``sql-read-only``, ``sql-rows``, ``sql-time`` or ``sql-unreachable``.
     """
 
     def __init__(self, text: str, code: str = "sql") -> None:
-        """Keep the text and the code."""
         super().__init__(text)
         self.code = code
 
 
 @dataclass(frozen=True, slots=True)
 class Database:
-    """A database, and how a node uses it.
+    """A database's location, and a node's settings for it.
 
     Attributes:
-        file: Absolute path of an embedded one; empty: in memory.
-        url: Of a server, as SQLAlchemy takes it.
+        file: The absolute path of an embedded database; empty for in-memory.
+        url: A server's SQLAlchemy URL.
         setup: Statements that run when it is opened.
-        is_preview: Nothing is changed or created, and rows beyond the limit are left out.
-        is_dry_run: The setup is rolled back, and ends where that would not be possible.
-        is_confined: The SQL reaches nothing but this database; `Databases.open` sets it.
+        is_preview: Nothing is changed or created, and rows beyond the limit are omitted.
+        is_dry_run: The setup is rolled back, and stops at the first irreversible statement.
+        is_confined: The SQL can access only this database; `Databases.open` sets it.
         is_file_granted: The guard has allowed `file`.
         readable: Further files that the guard has allowed confined DuckDB to read.
-        directory: Where their relative names start.
-        memory_mib: What a confined worker may take; `Databases.open` sets it.
+        directory: The base directory of their relative names.
+        memory_mib: The memory limit in a sandbox; `Databases.open` sets it.
         table: Each payload is written to this table, and no script runs.
         exact_decimals: A DataFrame has `Decimal` objects even where floats show the same digits.
         zone: The time zone for the zoned columns of a DataFrame, if not the engine's.
@@ -89,7 +88,7 @@ class Database:
         return (match and match[1]) or "the database"
 
     def oversteps(self, policy: Policy) -> str:
-        """Return what opening it would do that a policy forbids; empty when nothing."""
+        """Describe how opening it would violate a policy; empty if it would not."""
         if policy.allows_type("sql"):
             return ""
         if self.engine != "server":
@@ -108,7 +107,7 @@ class Database:
 
 
 class BulkError(Exception):
-    """Writing rows at once may differ from writing each, so the transaction is to start again."""
+    """A bulk write may differ from writing row by row, so the transaction must be retried."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,13 +125,13 @@ class Arguments:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """What a script gave for one message.
+    """A script's result for one message.
 
     Attributes:
-        rows: Those of its last statement, as `Database.output` says.
-        count: How many these are.
-        changed: Rows that were inserted, updated or deleted.
-        is_cut: A preview has left rows out.
+        rows: The last statement's rows, in the format of `Database.output`.
+        count: The number of those rows.
+        changed: The number of rows inserted, updated or deleted.
+        is_cut: A preview omitted rows.
         is_repeat: The message was written before, so the script did not run.
     """
 
@@ -145,7 +144,7 @@ class Result:
 
 
 class Connection(Protocol):
-    """An open database. Calls take turns beside the loop, and raise `FlowError`."""
+    """An open database. Calls run one at a time off the event loop, and raise `FlowError`."""
 
     async def run(self, sql: str, values: Sequence[Any], ids: Sequence[str] = ()) -> list[Result]:
         """Run a script with the values or `Arguments` of each message, all in one transaction.
@@ -158,7 +157,7 @@ class Connection(Protocol):
         """Return tables and views: ``name``, and ``columns`` as pairs of name and type."""
 
     async def close(self) -> None:
-        """End what is under way, and close it."""
+        """Interrupt any running call, and close the database."""
 
 
 class Databases(Protocol):

@@ -1,4 +1,4 @@
-"""Database servers for the sql node, by SQLAlchemy."""
+"""The driver for database servers, based on SQLAlchemy."""
 
 from __future__ import annotations
 
@@ -36,7 +36,6 @@ class ServerDriver:
     _engine: sqlalchemy.Engine
 
     def __init__(self, database: Database, is_late: Callable[[], bool]) -> None:
-        """Connect to nobody yet."""
         self._database, self._is_late = database, is_late
         self._connection: sqlalchemy.Connection | None = None
         self._raw: Any = None
@@ -67,14 +66,14 @@ class ServerDriver:
         if "connect_timeout" not in url.query:
             options["connect_timeout"] = math.ceil(min(CONNECT_S, database.timeout_s))
         if database.read_only:
-            options["prepare_threshold"] = 0  # what is prepared cannot hide a second statement
-        if database.is_confined:  # libpq would fill these in from this account's own
+            options["prepare_threshold"] = 0  # a prepared query cannot hide a second statement
+        if database.is_confined:  # libpq would default to this account's credentials
             options |= {"password": url.password or "", "port": url.port or 5432}
             options |= dict.fromkeys(("passfile", "sslcert", "sslkey"), "/nonexistent")
         return options
 
     def seal(self) -> None:
-        """See `Driver`; every transaction says it anew."""
+        """See `Driver`; `begin` sets read-only mode for each transaction instead."""
 
     def begin(self, *, only_reads: bool) -> None:
         """See `Driver`."""
@@ -211,7 +210,7 @@ class ServerDriver:
             self.end(commit=False)
 
     def explain(self, error: Exception) -> FlowError:
-        """See `Driver`; SQLAlchemy's own text would show the values."""
+        """See `Driver`; SQLAlchemy's own message would reveal the parameter values."""
         if isinstance(error, exc.DBAPIError) and error.connection_invalidated:
             return self._unreachable(error)
         cause = getattr(error, "orig", error)

@@ -1,4 +1,4 @@
-"""Rows as an engine gives them, and as a message carries them."""
+"""Converts query results to rows, DataFrames or Arrow tables; NULLs never alter other values."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 
 @dataclass(slots=True)
 class Fetched:
-    """What a statement gave.
+    """The raw result of a statement.
 
     Attributes:
         rows: Sequences of values, or an Arrow table.
-        changed: Rows that it inserted, updated or deleted.
+        changed: The number of rows inserted, updated or deleted.
         is_repeat: It did not run, because its message was written before.
         declared: The types that SQLite declares for the columns.
     """
@@ -68,7 +68,7 @@ class Fetched:
         is_repeat: bool,
         declared: Sequence[str],
     ) -> Fetched:
-        """Return what `packed` was made of."""
+        """Reverse `packed`."""
         return cls(columns, from_stream(rows), changed, bool(is_repeat), list(map(str, declared)))
 
     def _columns_of(self, rows: Any) -> list[Any]:
@@ -135,7 +135,7 @@ def _plain_rows(rows: Sequence[Sequence[Any]]) -> list[Any]:
 
 
 def _distinct(columns: Sequence[str]) -> list[str]:
-    """Number the names that come again, as in a join, so that no value is lost."""
+    """Number duplicate column names, as from a join, so that no value is lost."""
     names: dict[str, None] = {}
     for column in columns:
         name, number = column, 0
@@ -162,7 +162,7 @@ def _arrow(columns: Sequence[str], cells: Sequence[list[Any]]) -> Any:
 
 
 def to_stream(table: Any) -> Any:
-    """Return an Arrow table as bytes, to pass the border of a sandbox; other data as it is."""
+    """Serialize an Arrow table for transfer to or from a sandbox; pass other data through."""
     if not hasattr(table, "schema"):
         return table
     import pyarrow
@@ -174,7 +174,7 @@ def to_stream(table: Any) -> Any:
 
 
 def from_stream(data: Any) -> Any:
-    """Return what `to_stream` was given."""
+    """Reverse `to_stream`."""
     if not isinstance(data, bytes):
         return data
     import pyarrow

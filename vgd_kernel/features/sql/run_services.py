@@ -1,4 +1,4 @@
-"""What the sql node asks its context for."""
+"""Provides the `Databases` service to a run."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ def services(settings: Settings) -> dict[type, object]:
 
 
 def _databases() -> Databases:
-    """Return what opens the databases of sql nodes."""
     from vgd_kernel.features.sql.service import SqlDatabases
 
     return SqlDatabases()

@@ -1,4 +1,4 @@
-"""One connection to a database: transactions and limits, alike for all engines. It blocks."""
+"""A blocking database session that implements transactions and limits for all engines."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ Rows = Sequence[Sequence[Any]]
 """The values of one message; see `Script.rows_of`."""
 
 BULK_ROWS = 16
-"""From this many rows on, a driver is asked to write them at once."""
+"""From this many rows on, the driver tries a bulk write."""
 
 MOST_TABLES = 500
 
@@ -51,7 +51,7 @@ script_of = lru_cache(64)(parse_script)
 
 
 class Driver(Protocol):
-    """What differs from engine to engine."""
+    """The engine-specific operations of a session."""
 
     def connect(self) -> None:
         """Open the database."""
@@ -63,17 +63,17 @@ class Driver(Protocol):
         """Begin a transaction."""
 
     def execute(self, statement: Statement, values: Sequence[Any], most: int) -> Fetched:
-        """Run a statement, and fetch so many rows at most."""
+        """Run a statement, and fetch at most ``most`` rows."""
 
     def execute_many(self, statement: Statement, rows: Rows) -> int | None:
-        """Run a change for each row, and return the changed rows; None if it did not try.
+        """Run a change for each row; return the number of changed rows, or None if unsupported.
 
         Raises:
-            BulkError: It tried, and the transaction must start again without it.
+            BulkError: The attempt failed, and the transaction must be retried row by row.
         """
 
     def has_table(self, name: str) -> bool:
-        """Tell whether a table or a view has this name."""
+        """Return whether a table or a view has this name."""
 
     def load(self, table: Incoming) -> None:
         """Make a table readable by its name, until `unload` or a rollback."""
@@ -85,7 +85,7 @@ class Driver(Protocol):
         """Remove a loaded table."""
 
     def write(self, target: str, table: Incoming, create: str) -> None:
-        """Create the table of a quoted name with the words ``create``, and append the rows."""
+        """Create ``target`` (quoted) with the ``create`` keywords, and append the rows."""
 
     def end(self, *, commit: bool) -> None:
         """End the transaction, if there is one."""
@@ -94,10 +94,10 @@ class Driver(Protocol):
         """Return table, name and type of all columns, in order."""
 
     def explain(self, error: Exception) -> FlowError:
-        """Return an error of the engine for people."""
+        """Convert an engine's exception to a user-facing error."""
 
     def interrupt(self) -> None:
-        """End the statement under way; called from another thread."""
+        """Interrupt the running statement; called from another thread."""
 
     def close(self) -> None:
         """Close the database, if it is open."""
@@ -135,7 +135,7 @@ class Session:
         return ServerDriver(self.database, self._is_late)
 
     def script(self, sql: str) -> Script:
-        """Return the statements of a text, as this engine reads it."""
+        """Parse SQL with this engine's syntax."""
         return script_of(sql, self.database.engine)
 
     def run(
@@ -146,10 +146,10 @@ class Session:
         answers: Sequence[Sequence[Any]] = (),
         ids: Sequence[str] = (),
     ) -> list[ResultT]:
-        """Run a script for each message in one transaction, which commits when all is shaped.
+        """Run a script for each message in one transaction, committed after all results convert.
 
-        When the functions miss something afterwards, nothing has changed and nothing is returned.
-        See `Connection.run` for ``ids``.
+        If model responses are missing afterward, nothing has changed and nothing is returned. See
+        `Connection.run` for ``ids``.
         """
         script = self.script(sql)
         self._check(script)
@@ -171,12 +171,11 @@ class Session:
         return [{"name": name, "columns": tables[name]} for name in list(tables)[:MOST_TABLES]]
 
     def interrupt(self) -> None:
-        """End the transaction under way; called from another thread."""
+        """Interrupt the running transaction; called from another thread."""
         self.deadline_s = 0.0
         self._driver.interrupt()
 
     def close(self) -> None:
-        """Close the database."""
         self._is_open = False
         self._driver.close()
 
@@ -200,9 +199,9 @@ class Session:
             return work()
         except MemoryError:
             raise
-        except Exception as error:  # noqa: BLE001 - each library has a tree of its own
+        except Exception as error:  # noqa: BLE001 - each library has its own exceptions
             if self.functions.missing:
-                return None  # a stand-in may be the cause
+                return None  # a placeholder may be the cause
             cause = self.functions.failure or error
             if "vgd_message_ids" in str(cause):
                 self._tidy_at_s = 0.0  # the table may have been dropped
@@ -248,7 +247,7 @@ class Session:
             self._driver.end(commit=False)
 
     def _set_up(self, setup: Script) -> None:
-        """Run the setup as one transaction, but for what cannot be part of one."""
+        """Run the setup as one transaction, except for statements that cannot be in one."""
         driver, is_open, commit = self._driver, False, False
         try:
             for statement in setup.statements:

@@ -1,8 +1,8 @@
-"""The SQL of a node, cut into statements, and the values that its placeholders get.
+"""Splits a node's SQL into statements, and binds values to its placeholders.
 
-Placeholders are written alike for all engines: ``:name``, ``:"a name"`` or ``?``. A value never
-becomes part of the text. The words of a statement only choose how it is run; what it may do,
-the engine enforces.
+Placeholders are the same for all engines: ``:name``, ``:"a name"`` or ``?``. A value never becomes
+part of the SQL. A statement's keywords only decide how it is run; the engine enforces what it may
+do.
 """
 
 from __future__ import annotations
@@ -35,13 +35,13 @@ _TRANSACTIONS = frozenset({"begin", "start", "commit", "end", "rollback", "abort
 
 @dataclass(frozen=True, slots=True)
 class Statement:
-    """One statement.
+    """One SQL statement.
 
     Attributes:
         pieces: Its text before, between and after the placeholders.
-        keys: What each placeholder stands for: a name, or the number of the ``?`` in the script.
-        verb: Its first word, in small letters.
-        is_query: It gives rows, and has no word that changes any.
+        keys: For each placeholder, its name or the number of its ``?`` in the script.
+        verb: Its first word, in lowercase.
+        is_query: It returns rows, and has no keyword that changes any.
     """
 
     pieces: tuple[str, ...]
@@ -56,7 +56,7 @@ class Statement:
 
     @property
     def may_only_read(self) -> bool:
-        """Whether it begins as statements do that only read."""
+        """Whether it begins like a read-only statement."""
         return self.verb in _QUERIES or self.verb in _REPORTS
 
 
@@ -141,10 +141,10 @@ def _wrong_values(problem: str) -> MessageError:
 
 
 def parse_script(sql: str, engine: str) -> Script:
-    """Cut a text into statements.
+    """Split SQL into statements.
 
     Raises:
-        FlowError: It is too long, mixes the kinds of placeholders, or ends transactions itself.
+        FlowError: It is too long, mixes placeholder styles, or controls transactions itself.
     """
     if len(sql) > MOST_CHARACTERS:
         raise FlowError(
@@ -167,7 +167,7 @@ def parse_script(sql: str, engine: str) -> Script:
 
 
 def tokens_of(sql: str, engine: str) -> list[str]:
-    """Return the words, strings, comments, spaces and signs of a text."""
+    """Tokenize SQL into words, strings, comments, whitespace and punctuation."""
     return [match[0] for match in (_SQLITE_TOKEN if engine == "sqlite" else _TOKEN).finditer(sql)]
 
 
@@ -177,7 +177,7 @@ def unquoted(name: str) -> str:
 
 
 def _sources(words: Sequence[str]) -> Iterator[str]:
-    """Yield the names that stand where a statement reads a table."""
+    """Yield the names of the tables that a statement reads."""
     in_from, is_expected = [False], False  # for each open parenthesis
     for before, word, after in zip(["", *words], words, [*words[1:], ""], strict=False):
         if word == "(":

@@ -1,4 +1,4 @@
-"""A connection on a thread of its own."""
+"""Runs a database session in a dedicated thread, with timeouts and interruption."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 ResultT = TypeVar("ResultT")
 
 GRACE_S = 5.0
-"""How long a statement may ignore interruptions before its message is given up."""
+"""How long a statement may ignore interrupts before its message fails."""
 
 CLOSE_S = 1.0
 """A run has two seconds to stop."""
@@ -36,7 +36,6 @@ class ThreadedConnection:
     """
 
     def __init__(self, database: Database, ask: AskModel) -> None:
-        """Start nothing yet."""
         self._database, self._ask = database, ask
         self._calls: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
         self._thread: threading.Thread | None = None
@@ -139,7 +138,7 @@ class ThreadedConnection:
 
         self._calls.put(perform)
         awaited = asyncio.wrap_future(outcome)
-        awaited.add_done_callback(lambda done: done.exception())  # nobody may wait any more
+        awaited.add_done_callback(lambda done: done.exception())  # it may no longer be awaited
         return awaited
 
     def _serve(self) -> None:

@@ -1,4 +1,7 @@
-"""How SQL uses columns, as far as its words tell. All names are in lowercase."""
+"""Infers from SQL tokens which columns are summed, sorted or used as numbers.
+
+All names are in lowercase.
+"""
 
 from __future__ import annotations
 

@@ -12,7 +12,7 @@ from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.platform_context import platform
 
 MOST_WAITING = 100
-"""Tables of one name."""
+"""Most waiting tables per name."""
 
 
 class InputTables:
