@@ -20,7 +20,7 @@ from vgd_kernel.model.confinement import Policy, SandboxError, Sandboxes
 if TYPE_CHECKING:
     from vgd_kernel.features.sql.session import Session
 
-MOST_ROUNDS = 8
+MAX_ROUNDS = 8
 """Most attempts at one transaction; each level of nested model functions takes one or two."""
 
 _CGROUPS = ("/proc/self/cgroup", "/sys/fs/cgroup")
@@ -46,7 +46,7 @@ class ConfinedConnection:
         self, database: Database, ask: AskModel, policy: Policy, sandboxes: Sandboxes
     ) -> None:
         self._database, self._ask = database, ask
-        self._turn = asyncio.Lock()
+        self._lock = asyncio.Lock()
         # a file may be replaced, so the worker sees its folder; DuckDB allows only the files
         parents = (Path(path).resolve().parent for path in database.readable)
         folders = dict.fromkeys(filter(None, (database.directory, *map(str, parents))))
@@ -67,7 +67,7 @@ class ConfinedConnection:
             messages = [bind(script, each, self._database) for each in values]
             return list(map(_packed, messages)), keeping_types(self._database, messages)
 
-        async with self._turn:
+        async with self._lock:
             messages, database = await asyncio.to_thread(prepare)
             packed = await self._rounds(sql, messages, ids)
         return await asyncio.to_thread(
@@ -76,7 +76,7 @@ class ConfinedConnection:
 
     async def tables(self) -> list[dict[str, Any]]:
         """See `Connection`."""
-        async with self._turn:
+        async with self._lock:
             return await self._rounds(None, [])
 
     async def close(self) -> None:
@@ -87,7 +87,7 @@ class ConfinedConnection:
         self, sql: str | None, messages: Sequence[Any], ids: Sequence[str] = ()
     ) -> list[Any]:
         answers: list[Any] = []
-        for _ in range(MOST_ROUNDS):
+        for _ in range(MAX_ROUNDS):
             reply = await self._place.call(serve, sql, messages, answers, list(ids))
             if "error" in reply:
                 kind = reply["kind"]
@@ -96,7 +96,7 @@ class ConfinedConnection:
                 return list(reply["results"])
             answers = await self._answers(reply["missing"])
         raise SqlError(
-            f"The SQL sent different text to the models in each of {MOST_ROUNDS} attempts. "
+            f"The SQL sent different text to the models in each of {MAX_ROUNDS} attempts. "
             "Sandboxed SQL is rerun with the model responses, so the text must be the same every "
             "time. Pass random or time-dependent values as parameters."
         )

@@ -118,7 +118,7 @@ class DuckDriver:
             time.sleep(0.02)  # poll: there is no notification when the lock is released
 
     def _register(
-        self, name: str, function: Callable[..., list[Any]], takes: list[Any], gives: Any
+        self, name: str, function: Callable[..., list[Any]], parameters: list[Any], returns: Any
     ) -> None:
         @wraps(function)  # DuckDB counts the parameters
         def over_columns(*columns: Any) -> Any:
@@ -128,8 +128,12 @@ class DuckDriver:
                 self._functions.failure = error
                 raise
 
-        how: dict[str, Any] = {"type": "arrow", "null_handling": "special", "side_effects": True}
-        self._connection.create_function(name, over_columns, takes, gives, **how)
+        options: dict[str, Any] = {
+            "type": "arrow",
+            "null_handling": "special",
+            "side_effects": True,
+        }
+        self._connection.create_function(name, over_columns, parameters, returns, **options)
         self._registered.append(name)
 
     def _embed(self, texts: Sequence[Any]) -> list[Any]:

@@ -16,7 +16,7 @@ from vgd_kernel.features.sql.model import Purpose, SqlError
 
 Fetch = Callable[[Purpose, Sequence[str]], list[Any]]
 
-MOST_REMEMBERED = 20_000
+MAX_CACHED = 20_000
 """Most vectors cached between transactions: 30 MB with the default model."""
 
 PENDING = "\ue000pending\ue000"
@@ -44,7 +44,7 @@ class ModelFunctions:
         self.missing, self.failure = {}, None
         if not answers:
             self._replies.clear()
-            if len(self._vectors) > MOST_REMEMBERED:
+            if len(self._vectors) > MAX_CACHED:
                 self._vectors.clear()
         for purpose, text, answer in answers:
             self._known(purpose)[purpose, text] = answer
@@ -77,8 +77,8 @@ class ModelFunctions:
             known.update(zip(new, self._fetch(purpose, [text for _, text in new]), strict=True))
         elif new:
             self.missing.update(dict.fromkeys(key for key in new if PENDING not in key[1]))
-        stand_in = PENDING if purpose == "prompt" else next(iter(known.values()), None)
-        return [key and known.get(key, stand_in) for key in keys]
+        placeholder = PENDING if purpose == "prompt" else next(iter(known.values()), None)
+        return [key and known.get(key, placeholder) for key in keys]
 
 
 def _is_vector(value: Any) -> bool:

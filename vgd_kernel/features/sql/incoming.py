@@ -8,9 +8,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
-from vgd_kernel.features.sql.frames import fits_float
 from vgd_kernel.features.sql.model import Arguments, Database, Engine, SqlError
-from vgd_kernel.features.sql.results import plain
+from vgd_kernel.features.sql.results import fits_float, plain
 from vgd_kernel.features.sql.statements import Script
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.table_values import own_value

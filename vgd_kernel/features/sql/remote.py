@@ -26,7 +26,7 @@ _READ_ONLY = dict.fromkeys(
 _READ_ONLY["sqlite"] = "PRAGMA query_only = ON"
 """Elsewhere only the first word of a statement is checked, and the transaction is rolled back."""
 
-_CATALOGUES = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
+_CATALOGS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
 _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 
 
@@ -196,7 +196,7 @@ class ServerDriver:
         """See `Driver`."""
         try:
             inspector = sqlalchemy.inspect(self._connected())
-            others = {*inspector.get_schema_names()} - _CATALOGUES - {inspector.default_schema_name}
+            others = {*inspector.get_schema_names()} - _CATALOGS - {inspector.default_schema_name}
             kind = sqlalchemy.engine.ObjectKind.ANY
             return [
                 (f"{schema}.{table}" if schema else table, column["name"], str(column["type"]))

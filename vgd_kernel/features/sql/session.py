@@ -28,12 +28,12 @@ Rows = Sequence[Sequence[Any]]
 BULK_ROWS = 16
 """From this many rows on, the driver tries a bulk write."""
 
-MOST_TABLES = 500
+MAX_TABLES = 500
 
-IDS_KEPT_S = 30 * 86_400
+ID_RETENTION_S = 30 * 86_400
 """How long the id of a written message is remembered."""
 
-TIDY_EVERY_S = 3600.0
+PRUNE_EVERY_S = 3600.0
 
 _CREATE_IDS = (
     "CREATE TABLE IF NOT EXISTS vgd_message_ids (id VARCHAR(32) PRIMARY KEY, written_at BIGINT)"
@@ -114,7 +114,7 @@ class Session:
         """
         self.database = database
         self.functions = ModelFunctions(fetch)
-        self.deadline_s = self._tidy_at_s = 0.0
+        self.deadline_s = self._prune_at_s = 0.0
         self._is_open = self._is_set_up = False
         try:
             self._driver = self._load()
@@ -168,7 +168,7 @@ class Session:
         tables: dict[str, list[list[str]]] = {}
         for table, *column in self._guarded(self._driver.columns) or ():
             tables.setdefault(table, []).append(column)
-        return [{"name": name, "columns": tables[name]} for name in list(tables)[:MOST_TABLES]]
+        return [{"name": name, "columns": tables[name]} for name in list(tables)[:MAX_TABLES]]
 
     def interrupt(self) -> None:
         """Interrupt the running transaction; called from another thread."""
@@ -204,7 +204,7 @@ class Session:
                 return None  # a placeholder may be the cause
             cause = self.functions.failure or error
             if "vgd_message_ids" in str(cause):
-                self._tidy_at_s = 0.0  # the table may have been dropped
+                self._prune_at_s = 0.0  # the table may have been dropped
             explained = cause if isinstance(cause, VgdError) else self._driver.explain(cause)
             if self._is_late() and getattr(explained, "code", "") == "sql":
                 explained = too_slow(self.database.timeout_s)
@@ -232,7 +232,7 @@ class Session:
             raise
         self._is_open = self._is_set_up = True
         if is_in_memory:
-            self._tidy_at_s = 0.0  # it is a new database
+            self._prune_at_s = 0.0  # it is a new database
 
     def _dry_run(self, setup: Script) -> None:
         """Run the setup as far as it can be rolled back, and roll it back."""
@@ -268,7 +268,7 @@ class Session:
         shape: Callable[[Fetched], ResultT],
         ids: Sequence[str],
     ) -> list[ResultT]:
-        if ids and time.monotonic() >= self._tidy_at_s:
+        if ids and time.monotonic() >= self._prune_at_s:
             self._prepare_ids()
         driver, first, commit = self._driver, script.statements[0], False
         stands_alone = len(script.statements) == 1 and first.verb in _OUTSIDE_TRANSACTIONS
@@ -303,7 +303,7 @@ class Session:
                 self._driver.begin(only_reads=False)
                 try:
                     self._execute(_CREATE_IDS)
-                    self._execute(_DELETE_IDS, int(time.time() - IDS_KEPT_S))
+                    self._execute(_DELETE_IDS, int(time.time() - ID_RETENTION_S))
                     commit = True
                 finally:
                     self._driver.end(commit=commit)
@@ -312,7 +312,7 @@ class Session:
                 if is_last:
                     raise
                 time.sleep(0.2)
-        self._tidy_at_s = time.monotonic() + TIDY_EVERY_S
+        self._prune_at_s = time.monotonic() + PRUNE_EVERY_S
 
     def _execute(self, sql: str, *values: Any) -> Fetched:
         return self._driver.execute(self.script(sql).statements[0], values, 1)

@@ -14,7 +14,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError, MessageError
 
-MOST_CHARACTERS = 1_000_000
+MAX_CHARACTERS = 1_000_000
 
 _COMMON = r"""--[^\r\n]*|/\*.*?(?:\*/|\Z)|"[^"]*(?:""[^"]*)*"?|`[^`]*`?|'[^']*'?|\w[\w$]*|\?\??|::
     |(?<![\w'")\]]):(?:[^\W\d]\w*|"(?:[^"]|"")++")|\s+|."""
@@ -146,9 +146,9 @@ def parse_script(sql: str, engine: str) -> Script:
     Raises:
         FlowError: It is too long, mixes placeholder styles, or controls transactions itself.
     """
-    if len(sql) > MOST_CHARACTERS:
+    if len(sql) > MAX_CHARACTERS:
         raise FlowError(
-            f"The SQL has {len(sql):,} characters; the limit is {MOST_CHARACTERS:,}. Pass data as "
+            f"The SQL has {len(sql):,} characters; the limit is {MAX_CHARACTERS:,}. Pass data as "
             "parameters."
         )
     tokens = tokens_of(sql.removeprefix("\ufeff"), engine)

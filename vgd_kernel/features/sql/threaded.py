@@ -25,7 +25,7 @@ GRACE_S = 5.0
 CLOSE_S = 1.0
 """A run has two seconds to stop."""
 
-_AGAIN_S = 0.1
+_INTERRUPT_EVERY_S = 0.1
 """An interruption that comes between two statements is lost, so it is repeated."""
 
 
@@ -40,8 +40,8 @@ class ThreadedConnection:
         self._calls: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
         self._thread: threading.Thread | None = None
         self._session: Session | None = None
-        self._asking: Future[list[Any]] | None = None
-        self._turn = asyncio.Lock()
+        self._model_call: Future[list[Any]] | None = None
+        self._lock = asyncio.Lock()
         self._interrupting = threading.Lock()
         self._last: asyncio.Future[Any] | None = None
 
@@ -69,7 +69,7 @@ class ThreadedConnection:
         await asyncio.wait([closing], timeout=CLOSE_S)
 
     async def _call(self, work: Callable[[Session], ResultT]) -> ResultT:
-        async with self._turn:
+        async with self._lock:
             if self._last is not None and not self._last.done():
                 await asyncio.wait([self._last], timeout=GRACE_S)
                 if not self._last.done():
@@ -106,10 +106,10 @@ class ThreadedConnection:
                 if call.done():
                     return
                 session.interrupt()
-                if (asking := self._asking) is not None:
+                if (asking := self._model_call) is not None:
                     with contextlib.suppress(RuntimeError):  # its loop has closed
                         asking.cancel()
-            time.sleep(_AGAIN_S)
+            time.sleep(_INTERRUPT_EVERY_S)
 
     def _load(self) -> None:
         from vgd_kernel.features.sql.session import Session
@@ -120,8 +120,8 @@ class ThreadedConnection:
         async def ask() -> list[Any]:
             return await self._ask(purpose, texts)
 
-        self._asking = asyncio.run_coroutine_threadsafe(ask(), self._loop)
-        return self._asking.result(self._database.timeout_s + GRACE_S)
+        self._model_call = asyncio.run_coroutine_threadsafe(ask(), self._loop)
+        return self._model_call.result(self._database.timeout_s + GRACE_S)
 
     def _submit(self, work: Callable[[], ResultT]) -> asyncio.Future[ResultT]:
         if self._thread is None:

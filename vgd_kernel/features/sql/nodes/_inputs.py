@@ -11,7 +11,7 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.platform_context import platform
 
-MOST_WAITING = 100
+MAX_WAITING = 100
 """Most waiting tables per name."""
 
 
@@ -57,10 +57,8 @@ class InputTables:
                 chosen[name] = partner
         if missing := ", ".join(name for name in self._waiting if name not in chosen):
             self._waiting[own].append(msg)
-            if len(self._waiting[own]) > MOST_WAITING:
-                text = (
-                    f"{MOST_WAITING} tables are waiting for {missing}, so the oldest was dropped."
-                )
+            if len(self._waiting[own]) > MAX_WAITING:
+                text = f"{MAX_WAITING} tables are waiting for {missing}, so the oldest was dropped."
                 self._ctx.error(MessageError(text), self._waiting[own].pop(0))
             self._ctx.status("blue", "ring", f"waiting for {missing}")
             return None
