@@ -2,8 +2,8 @@
 
 `flow.deploy()` or the canvas posts a document to the server, which stores it as an immutable
 revision. `model.partitions` cuts it by the placements of its tabs, groups and nodes, and each part
-runs as one or more *copies*. A worker that already runs a copy takes a new revision in place: only
-the nodes that changed restart. The copies of a lost worker start elsewhere from their last state;
+runs as one or more *copies*. A worker that already runs a replica takes a new revision in place: only
+the nodes that changed restart. The replicas of a lost worker start elsewhere from their last state;
 those that must run only once wait until the worker's *lease* has expired.
 
 Nodes report whether they work, or `engine.readiness` infers it. Workers send these *faults* with
@@ -14,7 +14,7 @@ lists its ``CAPABILITIES``, so a server can also use workers of the previous rel
 - `planner` chooses workers. `control.machine` decides on every event (pure: events in, effects
   out), and `control.controller` carries the effects out over a `link` to each worker.
   `control.embedded` is the server's own cluster, and `control.scaling` sizes it.
-- `worker`: the worker process. `worker.endpoint` takes orders and `worker.host` runs the copies.
+- `worker`: the worker process. `worker.endpoint` takes orders and `worker.host` runs the replicas.
   A worker can go on alone: `worker.home` keeps its encrypted orders and state on disk. After a
   reboot it resumes what the placement's ``when_alone`` allows, under the old epochs, and the server
   adopts it later (`control.pinning`). `preload` lets any Dask worker host flows.
@@ -26,7 +26,7 @@ lists its ``CAPABILITIES``, so a server can also use workers of the previous rel
 - `wires`: carries messages between the parts of a flow on different workers.
 - `gateway`: receives HTTP requests, and tunnels each to a worker that serves the route.
 - `rollouts`: every revision enters through `rollouts.service`. The pure `rollouts.course` is stored
-  before the copies are told. `rollouts.judge` gives **a canary's verdict** by e-values, which stay
+  before the replicas are told. `rollouts.judge` gives **a canary's verdict** by e-values, which stay
   valid however often they are checked. `rollouts.behavior` compares HTTP statuses, the flow's
   `rollouts.ends` and latency, which a `probe` on the workers measures only during a rollout.
   During a canary the sources stay with the old revision, and

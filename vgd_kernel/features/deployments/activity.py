@@ -1,6 +1,6 @@
 """Records the flow that each worker thread executes; readable in a hang or after a crash.
 
-The worker writes the ids into shared memory, one slot per thread; slot 0 is the event loop's. A
+The worker writes the IDs into shared memory, one slot per thread; slot 0 is the event loop's. A
 server on the same machine opens that memory through ``/proc`` and keeps it after the process ends.
 A worker with a data directory also finds the record of its previous process, and reports it to a
 server on any machine. This needs Linux; elsewhere the record is empty.

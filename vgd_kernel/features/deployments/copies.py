@@ -73,13 +73,13 @@ def machine_of(card: WorkerCard) -> str:
 
 
 def copy_id(deployment: str, partition: str, replica: int) -> str:
-    """Return the id of a copy."""
+    """Return the ID of a replica."""
     number = f"#{replica}" if replica else ""
     return f"{deployment}{number}" + (f"/{partition}" if partition != MAIN else "")
 
 
 def deployment_of(copy: str) -> str:
-    """Return the deployment of a copy."""
+    """Return the deployment of a replica."""
     return re.split("[#/]", copy, maxsplit=1)[0]
 
 
@@ -174,7 +174,7 @@ class Copy:
 
 @dataclass(slots=True)
 class Device:
-    """A worker that is or was in a group: its replica number, last card, and instances by id."""
+    """A worker that is or was in a group: its replica number, last card, and instances by ID."""
 
     number: int
     card: WorkerCard
@@ -192,10 +192,10 @@ class Item:
     Attributes:
         name: Its name.
         revision: Newest revision.
-        first_epoch: Epochs of its copies are above this.
-        copies: By id.
+        first_epoch: Epochs of its replicas are above this.
+        copies: Its replicas, by ID.
         is_wanted: It is to run.
-        planned: The wanted copies that the planner places: all but the instances.
+        planned: The wanted replicas that the planner places: all but the instances.
         group_parts: The parts that run on each device.
         devices: By name.
     """
@@ -267,11 +267,11 @@ class Item:
         return left
 
     def wanted(self) -> Iterator[Copy]:
-        """Yield the copies that belong to it now."""
+        """Yield the replicas that belong to it now."""
         return (copy for copy in self.copies.values() if copy.part is not None)
 
     def revision_of(self, copy: Copy) -> int:
-        """Return the revision that a copy is to run."""
+        """Return the revision that a replica is to run."""
         if copy.part is not None and (staging := copy.part.staging) is not None:
             had_base = self.devices[copy.device].card.matches(copy.part.base_labels)
             if had_base and copy.device not in staging.released:
@@ -331,5 +331,5 @@ class Item:
 
 
 def copy_labels(copy: str, revision: int) -> dict[str, str]:
-    """Return the labels of the counters of a copy."""
+    """Return the labels of the counters of a replica."""
     return {"flow": deployment_of(copy), "copy": copy, "revision": str(revision)}

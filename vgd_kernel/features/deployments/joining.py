@@ -179,7 +179,7 @@ async def join(
             f"Invalid join token {invitation!r}. Use TOKEN@HOST:PORT, as printed by `vgd ca token`."
         )
     digest = hashlib.sha256(secret).hexdigest().encode()
-    # named after the hardware, so that replicas of a disk with an unfinished join share no key
+    # named after the hardware, so that clones of a disk with an unfinished join share no key
     pending = folder / f"pending-{fingerprint_of(folder / digest.decode())}.pem"
     if (folder / KEY).exists() and not pending.exists():
         found = Identity(folder)

@@ -207,8 +207,8 @@ class Link:
 
         Args:
             on_push: Called with what the worker sends unasked.
-            silent_after_s: A worker without a heartbeat for so long is lost.
-            busy_limit_s: So is one whose event loop is blocked for so long.
+            silent_after_s: A worker without a heartbeat for this long is lost.
+            busy_limit_s: So is one whose event loop is blocked for this long.
             on_busy: Called when `is_busy` has changed.
         """
         ends = [self._read(on_push), self._await_stuck(busy_limit_s, on_busy)]
@@ -336,7 +336,7 @@ class Link:
                 await self._ordered.wait()
 
     def take_turn(self, key: str) -> bool:
-        """Tell whether a periodic request is due; it always is, except for an idle device."""
+        """Return whether a periodic request is due; it always is, except for an idle device."""
         if self.card.uplink:
             now_s = time.monotonic()
             if self._is_resting and now_s < self._turns.get(key, 0.0):

@@ -252,7 +252,7 @@ class _Room:
         self._heaps: dict[object, list[tuple[int, int, str]]] = {}
 
     def _is_central(self, bundle: _Bundle) -> bool:
-        """Tell whether a bundle belongs on the server's own workers."""
+        """Return whether a bundle belongs on the server's own workers."""
         if bundle.labels or bundle.resources or not self._has_own:
             return False
         return not self._own or any(
@@ -267,7 +267,7 @@ class _Room:
         return [seat.id for seat in seats if seat.id not in bundle.avoid]
 
     def fits(self, bundle: _Bundle, id: str) -> bool:
-        """Tell whether all rules let a bundle run on a worker."""
+        """Return whether all rules let a bundle run on a worker."""
         return (
             id in self.seats
             and not bundle.conflict
@@ -446,7 +446,7 @@ def _takes_replica(bundle: _Bundle, seat: Seat) -> bool:
 
 
 def missing_modules(reason: str) -> str:
-    """Return which workers lack which modules, if that is the reason why a copy waits."""
+    """Return which workers lack which modules, if that is the reason why a replica waits."""
     match = re.search(r"that its nodes need: (.*?)\. Install", reason)
     return match[1] if match else ""
 

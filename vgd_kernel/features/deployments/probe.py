@@ -63,8 +63,8 @@ class Probe:
         """Keep timing; return the samples since the last call.
 
         Args:
-            ends: Ids of the nodes to time arrivals at; those that do not run here are ignored.
-            crossed: Ids of the nodes that get messages from other partitions.
+            ends: IDs of the nodes to time arrivals at; those that do not run here are ignored.
+            crossed: IDs of the nodes that get messages from other partitions.
 
         Returns:
             Counts by ``took:BUCKET:END``, and by ``untimed:END`` those without an entry time.
@@ -90,7 +90,7 @@ class Probe:
     def _wanted(
         self, ends: Collection[str], crossed: Collection[str]
     ) -> dict[tuple[int, str], Callable[[Message], None]]:
-        """Return the taps by their order at a node, and its id."""
+        """Return the taps by their order at a node, and its ID."""
         plans = {id: plan for id in self.run.counters() if (plan := self.run.plan_of(id))}
         targets = {id: [to for port in plan.wires for to in port] for id, plan in plans.items()}
         wired = {to for each in targets.values() for to in each}
@@ -132,7 +132,7 @@ class Probe:
         self._due_s[end] = now_s + self._interval_s
         msgid = str(msg.get("_msgid"))
         began_s = self._entered_s(msgid)
-        if began_s is None:  # a node such as split gave it a new id
+        if began_s is None:  # a node such as split gave it a new ID
             stamps = (self._entered_s(each.msgid) for each in self.run.lineage(msgid))
             began_s = next(filter(None, stamps), None)
         key = "untimed" if began_s is None else f"took:{bucket_of(now_s - began_s)}"

@@ -37,7 +37,7 @@ def attach(inspection: Inspection) -> None:
         """Return the counters since the last deploy, and the run's current status.
 
         Args:
-            crossed: Ids of nodes whose messages were counted in another partition.
+            crossed: IDs of nodes whose messages were counted in another partition.
             memory: Also estimate the memory, which takes time in large flows.
         """
         running = run()

@@ -759,7 +759,7 @@ class Deployments:
         return found
 
     async def send(self, name: str, node: str, msg: Message, device: str = "") -> str:
-        """Hand a message to a node (id or name) of a running deployment; return the node's id.
+        """Send a message to a node (ID or name) of a running deployment; return the node's ID.
 
         Raises:
             DeploymentStateError: It does not run now.
@@ -805,7 +805,7 @@ class Deployments:
         return journal
 
     async def node_id(self, name: str, node: str) -> str:
-        """Return the id of a node that is given by id or name, in the newest revision."""
+        """Return the ID of a node that is given by ID or name, in the newest revision."""
         revision = await self.revision(name, self._catalogue.get(name).row.revision)
         return str(FlowDocument(revision.flow).find(node)["id"])
 

@@ -61,12 +61,12 @@ def canary_partition(revision: int, partition: str) -> str:
 
 
 def is_canary_partition(partition: str) -> bool:
-    """Tell whether a partition belongs to a canary."""
+    """Return whether a partition belongs to a canary."""
     return _CANARY.match(partition) is not None
 
 
 def is_shift(crossing: Crossing) -> bool:
-    """Tell whether a crossing leads from a shift to the canary."""
+    """Return whether a crossing leads from a shift to the canary."""
     return is_canary_partition(crossing.to) and not is_canary_partition(crossing.origin)
 
 
@@ -120,7 +120,7 @@ def _ports(old: Entry, new: Entry) -> Iterator[tuple[list[str], list[str]]]:
 
 
 def _renamed(entry: Entry, ids: Mapping[str, str]) -> Entry:
-    """Return an entry whose crossings have other ids; the stable copies use the old ones."""
+    """Return an entry whose crossings have other IDs; the stable replicas use the old ones."""
     if not ids:
         return entry
     changed = {**entry, "id": ids.get(entry["id"], entry["id"])}

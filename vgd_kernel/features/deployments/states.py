@@ -139,7 +139,7 @@ class HostedState:
             await self._confirmation.wait()
 
     async def _stored(self) -> bool:
-        """Tell whether the last checkpoint is where the replica would restart from."""
+        """Return whether the last checkpoint is where the replica would restart from."""
         version = self._checkpoint
         if self._confirmed < version and self._mirror is not None and not self._is_on_disk():
             await self._mirror({}, whole=False, is_sent=False)  # retry the failed write
@@ -229,7 +229,7 @@ class StateBook:
         self._waiting.put_nowait((name, epoch, frame))
 
     async def run(self) -> None:
-        """Write until cancelled."""
+        """Write until canceled."""
         while True:
             name, epoch, frame = await self._waiting.get()
             try:

@@ -18,7 +18,7 @@ OVERRIDES = "support for overriding built-in node types (VisualGridDev 0.3)"
 
 
 def needs_overrides(entries: Iterable[Entry]) -> bool:
-    """Tell whether a flow has a type that a worker of release 0.2.0 cannot run."""
+    """Return whether a flow has a type that a worker of release 0.2.0 cannot run."""
     registry = installed()
     names = {entry["type"] for entry in registry.pinned(entries)}
     return any(":" in name and registry.overriding(name) for name in names)

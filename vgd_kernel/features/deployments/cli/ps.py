@@ -44,7 +44,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _parts(deployment: dict[str, Any]) -> Iterator[dict[str, Any]]:
-    """Yield a row for each copy, when there are several."""
+    """Yield a row for each replica, when there are several."""
     copies = deployment["partitions"]
     if "devices" in deployment:  # `vgd group list` has the instances
         yield from (_row(copy) for copy in copies if "device" not in copy)

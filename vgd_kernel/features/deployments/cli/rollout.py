@@ -126,7 +126,7 @@ def plan_of(arguments: argparse.Namespace, is_group: Callable[[], bool] = lambda
 
 
 def runs_on_group(client: Client, name: str) -> bool:
-    """Tell whether a deployment exists and runs on a group of devices."""
+    """Return whether a deployment exists and runs on a group of devices."""
     return any(each["name"] == name and "devices" in each for each in client.deployments())
 
 

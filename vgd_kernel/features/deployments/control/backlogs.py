@@ -259,7 +259,7 @@ class BacklogBook:
         return self._catalogue.get(log.deployment).row.desired == "stopped"
 
     def _is_current(self, log: _Log) -> bool:
-        """Tell whether a log belongs to the deployment that now has its name."""
+        """Return whether a log belongs to the deployment that now has its name."""
         if log.deployment not in self._catalogue:
             return False
         return log.created in (None, self._catalogue.get(log.deployment).row.created)

@@ -196,7 +196,7 @@ def shape(row: Deployment, revision: Revision, types: Registry | None = None) ->
 def _with_canary(
     row: Deployment, stable: Revision, newest: Revision, split: Split, types: Registry
 ) -> Known:
-    """Return a deployment with the parts of two revisions; the canary has as many copies."""
+    """Return a deployment with the parts of two revisions; the canary has as many replicas."""
     cuts = (cut(revision.flow, revision.placement) for revision in (stable, newest))
     both = side_by_side(next(cuts), next(cuts), split.sources, newest.number)
     twins = {canary_partition(newest.number, name): n for name, n in row.replicas.items()}

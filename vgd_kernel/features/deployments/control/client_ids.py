@@ -1,4 +1,4 @@
-"""Finds MQTT connections that share a client id. A broker keeps only the newest of them."""
+"""Finds MQTT connections that share a client ID. A broker keeps only the newest of them."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ class MqttClient:
 
 
 def names_client(entries: Iterable[Entry]) -> bool:
-    """Tell whether a flow has a broker node with a client id."""
+    """Return whether a flow has a broker node with a client ID."""
     return any(entry.get("clientid") and has_type(entry, "mqtt-broker") for entry in entries)
 
 
 def clients_of(
     entries: list[Entry], environment: Mapping[str, str], partition: str, replicas: int
 ) -> Iterator[MqttClient]:
-    """Yield the clients of a partition, except those whose id a worker's environment sets."""
+    """Yield the clients of a partition, except those whose ID a worker's environment sets."""
     flow = expand(FlowDocument(entries))
     variables = Environment(flow, environment)
     used = {str(entry.get("broker")) for entry in flow.nodes.values() if not entry.get("d")}
@@ -56,7 +56,7 @@ def _address(values: Entry) -> tuple[str, str]:
 
 
 def conflicts(name: str, clients: Mapping[str, Iterable[MqttClient]]) -> list[str]:
-    """Return a warning for each client id that a deployment shares, with itself or with others."""
+    """Return a warning for each client ID that a deployment shares, with itself or with others."""
     users: dict[tuple[str, str, str], list[tuple[str, MqttClient]]] = {}
     for deployment, own in clients.items():
         for client in own:

@@ -412,7 +412,7 @@ class Controller:
         return [Fault("", "", "", "interrupted", text) for text in sorted(texts)]
 
     def _free_on(self, address: str) -> list[str]:
-        """Return the copies on a worker that need not pause when we cannot reach it."""
+        """Return the replicas on a worker that need not pause when we cannot reach it."""
         copies = self.machine.copies_on(address)
         return [c.id for c in copies if self.machine.when_alone(c) != "once"]
 

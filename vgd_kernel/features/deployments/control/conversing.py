@@ -154,7 +154,7 @@ class Conversations:
         return self._controller.machine.items.get(name)
 
     def _links(self, name: str) -> dict[str, Link]:
-        """Return the running copies with the links to their workers."""
+        """Return the running replicas with the links to their workers."""
         item, links = self._item(name), self._controller.links
         return {
             copy.id: links[copy.address]
@@ -185,7 +185,7 @@ class Conversations:
 
 
 async def _ask_tracers(copies: Mapping[str, Link], question: str, args: Json) -> list[Json]:
-    """Return the spans of all copies, each with the name of its worker."""
+    """Return the spans of all replicas, each with the name of its worker."""
     return [
         {**span, "worker": link.card.name}
         for copy, link in copies.items()

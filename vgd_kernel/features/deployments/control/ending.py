@@ -30,7 +30,7 @@ async def has_ended(card: WorkerCard, *, spare: bool = False) -> bool:
     if not is_loopback(card.host):
         return await _refuses(card)
     if card.can(RESTART) and await _refuses(card):
-        return True  # after a restart, its process id belongs to its successor
+        return True  # after a restart, its process ID belongs to its successor
     return await asyncio.to_thread(_end, card.pid, spare=spare)
 
 

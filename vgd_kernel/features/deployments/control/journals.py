@@ -56,7 +56,7 @@ class Journal:
             self._add([(r["kind"], r["node"], r["body"]) for r in new])
 
     def seen(self, copy: str) -> tuple[int, int]:
-        """Return the epoch and the number of the last record that came from a copy."""
+        """Return the epoch and the number of the last record that came from a replica."""
         return self.cursor.sources.get(copy, (0, 0))
 
     def note(self, text: str, *, level: LogLevel = "info") -> None:

@@ -119,7 +119,7 @@ class Leading:
                     raise
 
     async def accompany(self, link: Link, beat: Callable[[], Awaitable[None]]) -> None:
-        """Renew a worker's lease by ``beat`` while the term is held, until cancelled."""
+        """Renew a worker's lease by ``beat`` while the term is held, until canceled."""
         while True:
             await self.held()
             changed = self._changed

@@ -133,7 +133,7 @@ class PlacementMachine:
         self._settled = False
         self._pinning = Pinning()
         self._addresses: dict[str, list[str]] = {}  # by worker name, oldest first
-        self._short_of_resources: set[str] = set()  # ids of instances
+        self._short_of_resources: set[str] = set()  # IDs of instances
 
     def copy(self, id: str) -> Copy | None:
         """Return the replica with an ID, or None."""
@@ -232,7 +232,7 @@ class PlacementMachine:
         return self._own_workers or any(card.embedded for card in self.workers.values())
 
     def _drop_worker(self, address: str) -> tuple[WorkerCard, list[Copy]]:
-        """Forget a worker; return it with the copies that it had."""
+        """Forget a worker; return it with the replicas that it had."""
         copies = list(self.copies_on(address))
         card = self.workers.pop(address)
         del self._modules[address]
@@ -579,7 +579,7 @@ class PlacementMachine:
             yield Show(item.name, item.about(copy, f"worker {card.name} restarted"))
 
     def _adopt(self, card: WorkerCard, hosted: Mapping[str, Any]) -> list[Effect]:
-        """Take over a copy that a worker runs, or have it stopped when it is stale."""
+        """Take over a replica that a worker runs, or have it stopped when it is stale."""
         id, epoch = str(hosted["name"]), int(hosted["epoch"])
         copy = self.copy(id)
         if (

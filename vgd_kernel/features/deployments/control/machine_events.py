@@ -33,8 +33,8 @@ class Load:
         revision: Its newest revision.
         parts: The partitions of that revision.
         wanted: It is to run.
-        first_epoch: Epochs of its copies are above this.
-        epochs: Last epoch of each copy that was ever started.
+        first_epoch: Epochs of its replicas are above this.
+        epochs: Last epoch of each replica that was ever started.
         cards: The last worker of each.
     """
 
@@ -255,7 +255,7 @@ class Restart:
 
 @dataclass(frozen=True, slots=True)
 class Building:
-    """The Python environment for a copy has made progress."""
+    """The Python environment for a replica has made progress."""
 
     name: str
     epoch: int

@@ -1,7 +1,7 @@
-"""One picture of a deployment that runs as several copies: their live frames, joined.
+"""One picture of a deployment that runs as several replicas: their live frames, joined.
 
-A node that stands in several copies has the sum of their counters and rates, and the longest of
-their times. Numbers by which the rest of a large value is asked for (``ref``) count in each copy
+A node that stands in several replicas has the sum of their counters and rates, and the longest of
+their times. Numbers by which the rest of a large value is asked for (``ref``) count in each replica
 anew, so that they are told apart here.
 """
 
@@ -47,7 +47,7 @@ class Merger:
         return self.frames([(copy, frame)], nodes)
 
     def frames(self, frames: Sequence[tuple[str, Json]], nodes: Collection[str]) -> Json:
-        """Return the frames of several copies as one, which sums up each node only once."""
+        """Return the frames of several replicas as one, which sums up each node only once."""
         found: Json = {}
         events = []
         for copy, frame in frames:
@@ -104,7 +104,7 @@ def _tag(value: Any, number: int) -> Any:
 
 
 def _sum(nodes: list[Json]) -> Json:
-    """Return the counters of a node over its copies, with the last status that one shows."""
+    """Return the counters of a node over its replicas, with the last status that one shows."""
     if len(nodes) == 1:
         return nodes[0]
     return {
@@ -116,7 +116,7 @@ def _sum(nodes: list[Json]) -> Json:
 
 
 def _sum_metrics(nodes: list[Json]) -> Json:
-    """Return the metrics of a node (`vgd_kernel.engine.metrics`) over its copies."""
+    """Return the metrics of a node (`vgd_kernel.engine.metrics`) over its replicas."""
     if len(nodes) == 1:
         return nodes[0]
     longest = {key: max(node[key] for node in nodes) for key in _LONGEST}

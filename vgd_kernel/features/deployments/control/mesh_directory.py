@@ -35,7 +35,7 @@ class MeshDirectory:
     def __init__(self, mesh: Mesh, *, every_s: float = 0.5) -> None:
         self._mesh = mesh
         self._every_s = every_s
-        self._cards: dict[tuple[str, str], WorkerCard | None] = {}  # by id and life
+        self._cards: dict[tuple[str, str], WorkerCard | None] = {}  # by ID and life
         self._changed = asyncio.Event()
 
     async def run(self, on_cards: OnCards) -> None:

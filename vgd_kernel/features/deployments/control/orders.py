@@ -109,7 +109,7 @@ class Orders:
                 self._stopping[order.name] = self._tasks.spawn(self._stop_on(order))
 
     def confirm(self, name: str, epoch: int, version: int) -> None:
-        """Tell the worker of a copy that its state is committed up to a version."""
+        """Tell the worker of a replica that its state is committed up to a version."""
 
         async def send(link: Link) -> None:
             with contextlib.suppress(VgdError):  # the replica has stopped meanwhile
@@ -153,7 +153,7 @@ class Orders:
     async def _supply(
         self, link: Link, revision: Revision, name: str, is_wanted: Callable[[], bool]
     ) -> None:
-        """Have a worker build a revision's environment for a copy, while that is wanted."""
+        """Have a worker build a revision's environment for a replica, while that is wanted."""
         copy, worker = self._controller.machine.copy(name), link.card.name
         if copy is None or not revision.origin.bundle:
             return

@@ -17,7 +17,7 @@ from vgd_kernel.services.cluster.card import WorkerCard
 
 @dataclass(slots=True)
 class _Terms:
-    """The last order of a copy; ``is_pinned``: its worker may be running it as ``here``."""
+    """The last order of a replica; ``is_pinned``: its worker may be running it as ``here``."""
 
     card: WorkerCard
     when_alone: WhenAlone
@@ -82,7 +82,7 @@ class Pinning:
         self._terms[copy.id] = _Terms(card, when_alone, when_alone == "here")
 
     def is_outdated(self, copy: Copy, newcomer: WorkerCard | None = None) -> bool:
-        """Tell whether a copy has to be ordered again, because of a newcomer if one is named."""
+        """Return whether a replica has to be ordered again, because of a newcomer if one is named."""
         terms = self._terms.get(copy.id)
         if terms is None or copy.part is None or copy.phase != "running" or not terms.card.home:
             return False
@@ -93,14 +93,14 @@ class Pinning:
         return change[0] != change[1] and change != ("once", "here")
 
     def is_home(self, copy: Copy, card: WorkerCard) -> bool:
-        """Tell whether a worker is the one that had a copy last, perhaps before a reboot."""
+        """Return whether a worker is the one that had a replica last, perhaps before a reboot."""
         if copy.device:
             return copy.device == card.name
         terms = self._terms.get(copy.id)
         return terms is not None and bool(card.home) and terms.card.home == card.home
 
     def awaits_home(self, copy: Copy, *, ended: bool) -> bool:
-        """Tell whether a copy waits for its lost worker, however long that takes.
+        """Return whether a replica waits for its lost worker, however long that takes.
 
         One that is pinned only by default may go to a replacement once the process has ended.
         """
@@ -112,12 +112,12 @@ class Pinning:
         return not ended or (bool(terms.card.home) and self._choose(copy, None) == "here")
 
     def forget(self, id: str) -> None:
-        """Drop a copy of a deployment that was removed."""
+        """Drop a replica of a deployment that was removed."""
         self._terms.pop(id, None)
 
 
 def why_pinned(worker: str) -> str:
-    """Return why a pinned copy is not started elsewhere while its worker is away."""
+    """Return why a pinned replica is not started elsewhere while its worker is away."""
     return (
         f"worker {worker} is unreachable; it runs this flow offline whenever it is up "
         f'("{WHEN_ALONE["here"]}"), and the log and state sync when it reconnects. If that '

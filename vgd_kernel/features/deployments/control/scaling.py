@@ -65,7 +65,7 @@ class Grow:
 
 @dataclass(frozen=True, slots=True)
 class Relieve:
-    """Move a copy to another worker."""
+    """Move a replica to another worker."""
 
     copy: str
 

@@ -11,7 +11,7 @@ REPORT_AFTER_S = 5.0
 """A worker that is starting, or is about to dial out, is not reported."""
 
 FORGET_AFTER_S = 10.0
-"""A worker that no directory has listed for so long has left."""
+"""A worker that no directory has listed for this long has left."""
 
 
 @dataclass(slots=True)

@@ -32,7 +32,7 @@ def wiring_of(
     """Return a replica's wiring.
 
     Args:
-        copy: Its id.
+        copy: Its ID.
         item: Its deployment.
         crossings: All crossings of the revision that it runs.
         workers: By address.
@@ -69,7 +69,7 @@ def receivers_of(
     workers: Mapping[str, WorkerCard],
     split: Split | None,
 ) -> list[Any]:
-    """Return the ``peers`` of one crossing for a copy, which need not exist any more."""
+    """Return the ``peers`` of one crossing for a replica, which need not exist any more."""
     split = split if copy in item.copies else None
     return list(wiring_of(copy, item, [crossing], workers, split)["out"][0]["peers"])
 

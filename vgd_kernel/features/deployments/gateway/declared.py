@@ -28,7 +28,7 @@ class Route:
         claim: The requests that it takes.
         kind: ``http``, ``websocket``, ``chat``, ``dashboard``, ``offer`` or ``questions``; empty
             for what a node serves only for its own use.
-        node: Id of its node; empty when only the worker has reported the route.
+        node: The ID of its node; empty when only the worker has reported the route.
         name: Name of that node.
         labels: What its part of the flow requires of a worker.
     """

@@ -88,7 +88,7 @@ class _Worker:
 
 
 class Gateway:
-    """Routes HTTP requests and WebSockets to deployments. All calls on the loop that started it.
+    """Routes HTTP requests and WebSockets to deployments. Use it only on its own loop.
 
     Attributes:
         on_change: Called with the name of a deployment whose URLs may have changed.
@@ -261,7 +261,7 @@ class Gateway:
             worker.link.notify("gateway", notice=notice)
 
     def _is_main_ceded(self, ports: Ports) -> bool:
-        """Tell whether a worker of this machine opens ``http_port`` to callers that we do not."""
+        """Return whether a worker of this machine opens ``http_port`` to callers that we do not."""
         settings = ports.settings
         return is_loopback(settings.http_host) and any(
             worker.is_here

@@ -31,13 +31,13 @@ class Row:
         return f"{self.deployment} {self.route.claim}"
 
     def competes_with(self, other: Row) -> bool:
-        """Tell whether another deployment's route takes some of the same requests."""
+        """Return whether another deployment's route takes some of the same requests."""
         if self.deployment == other.deployment or not (self.route.kind and other.route.kind):
             return False
         return self.route.claim.overlaps(other.route.claim)
 
     def may_share(self, other: Row) -> bool:
-        """Tell whether two deployments are allowed to have competing routes."""
+        """Return whether two deployments are allowed to have competing routes."""
         is_stage = self.deployment.partition(".")[0] == other.deployment.partition(".")[0]
         return is_stage or self.route.labels != other.route.labels
 

@@ -305,7 +305,7 @@ class Hosting(RemoteRun):
 
 
 def _tabs(entries: Iterable[Mapping[str, Any]]) -> set[tuple[str, str]]:
-    """Return the ids and labels of a flow's tabs, which distinguish the flows of a notebook."""
+    """Return the IDs and labels of a flow's tabs, which distinguish the flows of a notebook."""
     return {(each["id"], each.get("label", "")) for each in entries if each["type"] == "tab"}
 
 

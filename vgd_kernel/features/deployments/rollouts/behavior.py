@@ -350,7 +350,7 @@ def _swing(mean: float, slices: Sequence[tuple[float, float]]) -> float:
 
 
 def _in_node(counts: Counts, *, most: float) -> dict[int, float]:
-    """Return the times that handlers took in a slice, as at most so many samples."""
+    """Return the times that handlers took in a slice, as at most this many samples."""
     timed = left = counts.get("timed", 0)
     buckets: Counter[int] = Counter()
     if timed > 0 and counts.get("slow:100"):

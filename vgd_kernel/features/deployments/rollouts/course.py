@@ -134,7 +134,7 @@ class Course(BaseModel):
 
     @property
     def is_updated(self) -> bool:
-        """Whether the copies that had the old revision are to run the new one now."""
+        """Whether the replicas that had the old revision are to run the new one now."""
         return self.phase in ("updating", "returning") and not self.goes_back
 
     @property

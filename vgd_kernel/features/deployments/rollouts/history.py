@@ -89,7 +89,7 @@ class History:
         watch.is_up, watch.is_degraded, watch.is_healthy = is_up, is_degraded, is_healthy
 
     def is_up(self, name: str) -> bool:
-        """Tell whether a deployment was up at the last `watch`."""
+        """Return whether a deployment was up at the last `watch`."""
         return name in self._watches and self._watches[name].is_up
 
     def end_failed(self, outcome: Outcome) -> None:

@@ -122,7 +122,7 @@ class Comparison(BaseModel):
         )
 
     def is_enough(self, goal: Goal) -> bool:
-        """Tell whether a clear difference would have shown by now."""
+        """Return whether a clear difference would have shown by now."""
         if goal.counts_events:
             clear = max(CLEAR_FACTOR * self.old.mean, CLEAR_RATE)
             return most_events(self.new.sum) <= clear * self.new.count

@@ -25,7 +25,7 @@ def split_of(course: Course | None, revision: int) -> Split | None:
 
 
 def left_out(copy: Copy) -> dict[str, str]:
-    """Return why nodes of a copy do not run, by their ids."""
+    """Return why nodes of a replica do not run, by their IDs."""
     failed = {
         fault.node: str(fault).rstrip(".")
         for fault in copy.faults
@@ -43,7 +43,7 @@ def left_out(copy: Copy) -> dict[str, str]:
 def look_at(item: Item, course: Course, reading: Reading, passed_s: float) -> Look:
     """Return the current observation of a deployment."""
     copies, split = list(item.wanted()), split_of(course, item.revision)
-    # on the way back only the canary matters: the other copies are the ones that stay
+    # on the way back only the canary matters: the other replicas are the ones that stay
     on_trial = [
         copy
         for copy in copies

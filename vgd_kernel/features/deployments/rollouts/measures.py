@@ -22,7 +22,7 @@ QUANTILES = (0.5, 0.9)
 
 
 def always_fails(failures: float, messages: float, old_messages: float) -> bool:
-    """Tell whether a revision is broken although the old one had too few messages to compare.
+    """Return whether a revision is broken although the old one had too few messages to compare.
 
     >>> always_fails(20, 20, 0), always_fails(3, 3, 0), always_fails(10, 20, 0)
     (True, False, False)
@@ -116,7 +116,7 @@ class Times(BaseModel):
 
     Attributes:
         buckets: Samples by bucket; see `vgd_kernel.features.deployments.probe`.
-        untimed: Samples whose entry was not seen: they entered earlier, or lost their id.
+        untimed: Samples whose entry was not seen: they entered earlier, or lost their ID.
     """
 
     buckets: dict[int, float] = Field(default_factory=dict)

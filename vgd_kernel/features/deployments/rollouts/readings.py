@@ -63,7 +63,7 @@ class Readings:
     def __init__(self, controller: Controller) -> None:
         self.failures: dict[str, str] = {}
         self._controller = controller
-        self._marks: dict[str, tuple[int, Counts]] = {}  # epoch and counts, by copy
+        self._marks: dict[str, tuple[int, Counts]] = {}  # epoch and counts, by replica
         self._past: deque[tuple[float, int, Counts]] = deque()  # time, revision, slice
         self._lock = asyncio.Lock()
 

@@ -105,7 +105,7 @@ class WaveCourse(Course):
         return bare.model_copy(update=counts, deep=True)
 
     def on_trial(self, item: Item) -> list[Copy]:
-        """Return the copies that run the new revision."""
+        """Return the replicas that run the new revision."""
         return [c for c in item.wanted() if c.phase == "running" and c.runs == item.revision]
 
     def due(self, item: Item, passed_s: float) -> list[Copy]:
@@ -205,14 +205,14 @@ class WaveCourse(Course):
         return f"{self._saying('worse')}. If that is intended, deploy again with {options}"
 
     def _has_traffic(self) -> bool:
-        """Tell whether a wave may pass; one without messages or in doubt gets some more time."""
+        """Return whether a wave may pass; one without messages or in doubt gets some more time."""
         is_silent = self.trial.old_messages > 0 and not self.trial.new_messages
         behavior = self.checks[len(self.trial.comparisons) :] if self.trial.comparisons else ()
         is_suspect = any(check.verdict == "too little traffic" for check in behavior)
         return not (is_silent or is_suspect) or self.waves.soaked_s >= 2 * self.plan.duration_s
 
     def _new_errors(self, id: str) -> str:
-        """Describe the errors of a copy, if they are far more than it had before."""
+        """Describe the errors of a replica, if they are far more than it had before."""
         counts = self.after.get(id, {})
         old, errors = _error_rate(self.before.get(id, {})), counts.get("errors", 0)
         if _error_rate(counts) < old + BROKEN_RATE:
@@ -343,5 +343,5 @@ def staging_of(course: Course | None) -> Staging | None:
 
 
 def has_group(revision: Revision) -> bool:
-    """Tell whether a part of a revision runs on each device of a group."""
+    """Return whether a part of a revision runs on each device of a group."""
     return any(part.placement.each for part in cut(revision.flow, revision.placement).partitions)

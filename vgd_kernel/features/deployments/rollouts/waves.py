@@ -42,7 +42,7 @@ class Waves(BaseModel):
     Attributes:
         shares: See `SHARES`. They are rounded up, and a wave without a device is skipped.
         soak_s: How long the devices of a wave must be healthy together.
-        healthy_within_s: A device fails when it was not healthy for so long during its wave.
+        healthy_within_s: A device fails when it was not healthy for this long during its wave.
         max_failures: How many devices may fail.
         verdict: ``running`` until the last wave has passed, or too many devices have failed.
         number: Of the current wave; 0 before the first.

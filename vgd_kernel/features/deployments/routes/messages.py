@@ -15,7 +15,7 @@ from vgd_kernel.services.exact import without_exact
 
 
 class MessageBody(Body):
-    """A message for a node, given by id or name; an empty message presses an inject node."""
+    """A message for a node, given by ID or name; an empty message presses an inject node."""
 
     node: str
     msg: dict[str, Any] = Field(default_factory=dict)

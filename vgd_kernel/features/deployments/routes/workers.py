@@ -14,7 +14,7 @@ class WorkersHandler(VGDHandler):
 
     @allowed("workers:read")
     async def get(self) -> None:
-        """Return the workers; the first call starts the own cluster."""
+        """Return the workers; the first call starts the embedded cluster."""
         platform = await self.platform()
         self.answer(platform[Deployments].workers())
 

@@ -25,13 +25,13 @@ class PlacedCopy:
 
 
 class CopyTable:
-    """Reads and writes copies; every method is one transaction."""
+    """Reads and writes replicas; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
 
     def all(self) -> list[PlacedCopy]:
-        """Return all copies that were ever started, by id."""
+        """Return all replicas that were ever started, by ID."""
         rows = self._database.read("SELECT id, deployment, epoch, worker FROM copy ORDER BY id")
         return [PlacedCopy(*row) for row in rows]
 

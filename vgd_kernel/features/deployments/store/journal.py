@@ -17,7 +17,7 @@ class Record:
     Attributes:
         seq: 1, 2, ... within the deployment, never used twice.
         kind: ``debug``, ``log`` or ``display``.
-        node: Id of the node that it came from, empty for the platform.
+        node: The ID of the node that it came from, empty for the platform.
         body: The event as a JSON object.
     """
 

@@ -31,7 +31,7 @@ class StateChanges:
 
 
 class StateTable:
-    """Reads and writes the state of copies; every method is one transaction."""
+    """Reads and writes the state of replicas; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
         self._database = database

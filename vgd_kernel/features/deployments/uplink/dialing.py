@@ -61,13 +61,13 @@ class Proxy:
         return None
 
     def serves(self, host: str) -> bool:
-        """Tell whether it may be used for a host."""
+        """Return whether it may be used for a host."""
         bypasses = urllib.request.proxy_bypass_environment  # type: ignore[attr-defined]  # no stub
         return not (self.is_fallback and (is_loopback(host) or bypasses(host, {"no": self.bypass})))
 
 
 def is_url(address: str) -> bool:
-    """Tell whether an address is the URL of a reverse proxy rather than ``HOST:PORT``."""
+    """Return whether an address is the URL of a reverse proxy rather than ``HOST:PORT``."""
     return "://" in address
 
 

@@ -87,8 +87,8 @@ class Multiplexer:
 
         Args:
             accept: Called with the name of each stream that the peer opens.
-            ping_s: A ping is sent after so long without other data.
-            silent_s: The connection is closed after so long without data from the peer.
+            ping_s: A ping is sent after this long without other data.
+            silent_s: The connection is closed after this long without data from the peer.
         """
         watching = asyncio.ensure_future(self._watch(ping_s, silent_s))
         try:

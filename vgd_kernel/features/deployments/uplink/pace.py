@@ -13,7 +13,7 @@ class Pace:
         beat_s: Time between the heartbeats of an idle device.
         report_s: Least time between its reports of connections, dead letters and empty backlogs;
             on a metered link, also of metrics and message history.
-        silent_s: A connection without data for so long is lost.
+        silent_s: A connection without data for this long is lost.
         lease_s: How long a single-instance flow runs after the last heartbeat.
         retry_s: Longest pause between attempts to connect.
     """
@@ -26,7 +26,7 @@ class Pace:
 
     @property
     def ping_s(self) -> float:
-        """A side that has sent nothing for so long sends a ping; heartbeats usually come first."""
+        """A side that has sent nothing for this long sends a ping; heartbeats usually come first."""
         return self.beat_s * 1.2
 
 

@@ -218,7 +218,7 @@ class Backlogs:
         """Return the state of the folder as JSON.
 
         Returns:
-            ``disk`` (an id of the folder), ``own`` and ``others`` (the names of the logs that this
+            ``disk`` (an ID of the folder), ``own`` and ``others`` (the names of the logs that this
             process has open, and the rest), and ``logs`` (those of its own that hold messages).
         """
         lanes = self._lanes | {name: backlog.lane for name, backlog in self.adopted.items()}

@@ -265,7 +265,7 @@ class Exchange:
         return Open(number, channel, lane, epoch, f"{self._life}/{number}", attempt)
 
     def _link(self, peer: Peer) -> Link:
-        peer = replace(peer, copy=0)  # all copies on a worker share the connection
+        peer = replace(peer, copy=0)  # all replicas on a worker share the connection
         link = self._links.get(peer)
         if link is None:
             unused = self._links.__delitem__

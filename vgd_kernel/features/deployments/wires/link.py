@@ -83,7 +83,7 @@ OpenDetour = Callable[[bytes], Detour | None]
 
 
 def is_worth_dialing(peer: Peer, own: Peer) -> bool:
-    """Tell whether one worker tries to connect directly to another.
+    """Return whether one worker tries to connect directly to another.
 
     Attempts and heartbeats would use up a metered link, so there only local neighbors are tried.
     """

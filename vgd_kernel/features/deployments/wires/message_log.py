@@ -53,7 +53,7 @@ class Label:
         return hashlib.sha256(ascii((self.channel, self.copy)).encode()).hexdigest()[:16]
 
     def is_continued_by(self, other: Label) -> bool:
-        """Tell whether another label is of the same wire, replica and deployment."""
+        """Return whether another label is of the same wire, replica and deployment."""
         created = {self.about.get("created"), other.about.get("created")} - {None}
         return self.prefix == other.prefix and len(created) < 2
 

@@ -265,7 +265,7 @@ class Outlet:
             self._log = Synced(self._log.stored, self._log.released, 0)
 
     def _is_overflowing(self) -> bool:
-        """Tell whether new messages have no room."""
+        """Return whether new messages have no room."""
         bounds, unwritten = self._bounds, self._unwritten.bytes
         if self.error:
             return unwritten > bounds.overflow_bytes

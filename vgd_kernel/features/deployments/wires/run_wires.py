@@ -60,7 +60,7 @@ LOSS_LOGGED_S = 10.0
 """A wire that keeps losing messages logs their number this often."""
 
 LOSS_SHOWN_S = 600.0
-"""A replica is degraded for so long after it has lost messages."""
+"""A replica is degraded for this long after it has lost messages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,7 +153,7 @@ class RunWires:
         if wire is None:
             way = self._ways.get(id, _Way())
             load = self._run.load(id)
-            if id not in self._aims:  # a sink on another worker may rely on the ids
+            if id not in self._aims:  # a sink on another worker may rely on the IDs
                 self._run.custody.use_stable_ids()
             ease: list[Callable[[], None]] = []
 
@@ -324,7 +324,7 @@ class RunWires:
         self._run.custody.give_up(self._ends[id].targets[0], msg, reason)
 
     def _is_complete(self, id: str, msg: Message) -> bool:
-        """Tell whether all values of a message were read; if not, it becomes a dead letter."""
+        """Return whether all values of a message were read; if not, it becomes a dead letter."""
         if not isinstance(msg, Incomplete):
             return True
         remedy = "Install the same versions of its library on both workers"

@@ -1,4 +1,4 @@
-"""The sending end of one wire, with a lane to each copy of the receiving part."""
+"""The sending end of one wire, with a lane to each replica of the receiving part."""
 
 from __future__ import annotations
 
@@ -110,7 +110,7 @@ class Wire:
             lane.renew()
 
     def copy_at(self, index: int) -> int:
-        """Return the copy of the receiving part that a lane leads to."""
+        """Return the replica of the receiving part that a lane leads to."""
         return self._copies[index % len(self._copies)]
 
     def lead(self, peers: Sequence[Peer | None]) -> None:
@@ -128,7 +128,7 @@ class Wire:
         for index, lane in enumerate(self.lanes):
             lane.lead(links[index % len(links)])
             if index < len(before) and before[index] != self.copy_at(index):
-                lane.renew()  # another copy, perhaps on the same worker
+                lane.renew()  # another replica, perhaps on the same worker
 
     def grow(self, count: int) -> None:
         """Add lanes until there are at least ``count``."""

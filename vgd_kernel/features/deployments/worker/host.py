@@ -422,7 +422,7 @@ class FlowHost:
                 await self._save(self._flows[name])
 
     def send(self, name: str, node: str, msg: Message) -> str:
-        """Hand a message to a node (id or name) of a flow; return the node's id."""
+        """Send a message to a node (ID or name) of a flow; return the node's ID."""
         return self.get(name).send(node, msg)
 
     def hold(self, free: Collection[str], *, on: bool) -> None:

@@ -241,7 +241,7 @@ class HostedFlow:
         }
 
     def send(self, node: str, msg: Message) -> str:
-        """Hand a message to a node, given by id or name; return the id.
+        """Send a message to a node, given by ID or name; return the ID.
 
         Raises:
             UnknownNodeError: There is no such node, or it was left out.

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def read_worker(host: FlowHost) -> Json:
-    """Return the reading of a worker: its ``process``, and its ``copies`` by id."""
+    """Return the reading of a worker: its ``process``, and its ``copies`` by ID."""
     flows = (host.get(name) for name in host.counts())
     copies = {
         flow.order.name: flow.run.meter.read(LATENCY_BOUNDS_S, since_deploy=True)

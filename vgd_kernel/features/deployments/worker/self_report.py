@@ -37,7 +37,7 @@ class SelfReport:
         self.before = _read(self._path)
 
     def is_current(self, facts: Mapping[str, Any]) -> bool:
-        """Tell whether `write` would do nothing."""
+        """Return whether `write` would do nothing."""
         return facts == self._facts and time.monotonic() - self._written_s < REWRITE_S
 
     def write(self, facts: Mapping[str, Any], times: Mapping[str, Any]) -> None:
