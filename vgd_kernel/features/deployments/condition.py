@@ -31,8 +31,8 @@ def condition_of(
         state: As in the deployment's JSON.
         reason: Why they are in that state; may be empty.
         copies: The replicas.
-        item: Their deployment, to name the replica that has a fault.
-        others: Faults of the deployment that belong to no replica.
+        item: Their deployment, used to name the replica that has a fault.
+        others: The deployment's faults that belong to no replica.
         busy: Why workers are busy, by address.
     """
     running = [copy for copy in copies if copy.phase in ("running", "updating")]

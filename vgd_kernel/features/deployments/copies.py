@@ -190,14 +190,14 @@ class Item:
     """The placement state of one deployment.
 
     Attributes:
-        name: Its name.
-        revision: Newest revision.
-        first_epoch: Epochs of its replicas are above this.
+        name: The deployment's name.
+        revision: Its newest revision.
+        first_epoch: The epochs of its replicas are above this.
         copies: Its replicas, by ID.
-        is_wanted: It is to run.
-        planned: The wanted replicas that the planner places: all but the instances.
+        is_wanted: It should be running.
+        planned: The wanted replicas that the planner places: all except the instances.
         group_parts: The parts that run on each device.
-        devices: By name.
+        devices: Its devices, by name.
     """
 
     name: str
@@ -235,7 +235,7 @@ class Item:
         return device
 
     def match(self, device: Device) -> None:
-        """Give a device the instances that its labels ask for, and no others."""
+        """Give a device exactly the instances that match its labels."""
         for copy in device.instances.values():
             copy.part, copy.device = None, device.card.name
         for part in self.group_parts:
@@ -267,7 +267,7 @@ class Item:
         return left
 
     def wanted(self) -> Iterator[Copy]:
-        """Yield the replicas that belong to it now."""
+        """Yield the replicas of its current partitions."""
         return (copy for copy in self.copies.values() if copy.part is not None)
 
     def revision_of(self, copy: Copy) -> int:

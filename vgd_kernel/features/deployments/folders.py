@@ -14,11 +14,12 @@ from vgd_kernel.services.cluster.card import FOLDERS, WorkerCard
 def folder_on_worker(origin: Origin, directory: Path, *, is_local: bool) -> RunFolder:
     """Return the folder for a revision. Blocks.
 
-    A server's own workers run in its root folder. A remote worker's directory stands for that root:
-    the flow runs in the same subfolder if the worker has it, and otherwise in the directory itself.
+    Embedded workers run in the server's root folder. A remote worker's directory stands for that
+    root: the flow runs in the same subfolder if the worker has it, and otherwise in the directory
+    itself.
 
     Args:
-        origin: Of the revision.
+        origin: The revision's origin.
         directory: The worker's working directory.
         is_local: The server started this worker.
     """

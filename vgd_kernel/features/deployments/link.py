@@ -41,7 +41,7 @@ REQUEST_LIMIT_S = 30.0
 Orders wait longer while the worker is busy, because it still carries them out afterward."""
 
 BUSY_AFTER_S = 2.0
-"""A worker whose process runs, and whose event loop takes so long to answer, is shown as busy."""
+"""A running worker whose event loop takes this long to respond is shown as busy."""
 
 CHECK_S = 0.5
 """The step in which those times are counted, so that a blocked server blames no worker."""
@@ -65,19 +65,19 @@ class Link:
 
     Attributes:
         card: The worker at the other end.
-        hosted: What ran there when the link was opened (see ``FlowHost.hosted``).
-        modules: Python modules that are installed there.
-        packages: Versions of its npm packages of community nodes, by name.
-        peer: Name in the worker's certificate; None without TLS.
+        hosted: The replicas that it ran when the link was opened (see ``FlowHost.hosted``).
+        modules: Its installed Python modules.
+        packages: The versions of its npm packages for community nodes, by name.
+        peer: The name in the worker's certificate; None without TLS.
         device: The connection that carries the link, if the worker has dialed in.
         local_host: The address from which the server reaches it.
-        doom: Why it will be lost soon, when that is known before.
+        doom: The reason for an imminent disconnect, if that is known in advance.
         activity: The file descriptor of its activity record, if it has one.
-        at_last_exit: The replicas that were executing when its previous process ended.
-        is_lost: Whether the link has ended.
-        is_busy: Whether its process runs while its event loop does not answer.
-        is_stuck: Whether the link was given up because it was busy for too long.
-        has_shut_down: Whether the worker said that it was stopped in good order.
+        at_last_exit: The replicas that were executing when its previous process exited.
+        is_lost: Whether the link is closed.
+        is_busy: Whether its process runs but its event loop does not respond.
+        is_stuck: Whether the link was dropped because the worker was busy for too long.
+        has_shut_down: Whether the worker announced a clean shutdown.
     """
 
     def __init__(
@@ -206,7 +206,7 @@ class Link:
         """Read until the link is lost; return why. Requests work while this runs.
 
         Args:
-            on_push: Called with what the worker sends unasked.
+            on_push: Called with each frame that the worker pushes.
             silent_after_s: A worker without a heartbeat for this long is lost.
             busy_limit_s: So is one whose event loop is blocked for this long.
             on_busy: Called when `is_busy` has changed.
@@ -356,7 +356,7 @@ class Link:
         return await asyncio.shield(asking)  # an answer that comes too late serves the next poll
 
     def notify(self, op: str, **fields: Any) -> None:
-        """Send a request whose answer is of no interest, ahead of all later ones."""
+        """Send a request without waiting for its response, ahead of all later ones."""
         self._channel.write({"op": op, **fields})
 
     async def open_tunnel(self) -> Streams:

@@ -34,7 +34,7 @@ from vgd_kernel.settings import (
 )
 
 WORKER_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "worker")
-"""Starts a worker of the embedded cluster; ``-P`` keeps its working directory from hiding modules."""
+"""Starts an embedded worker; ``-P`` keeps its working directory from hiding modules."""
 
 logger = logging.getLogger(__name__)
 

@@ -374,11 +374,7 @@ class Deployments:
         return item
 
     async def devices(self, name: str) -> list[dict[str, Any]]:
-        """Return the devices of a deployment as JSON.
-
-        Raises:
-            FlowError: It has no group.
-        """
+        """Return a deployment's devices as JSON; raise `FlowError` if it has no group."""
         item = self._group(name)
         return describe_devices(item, (await self.revision(name, item.revision)).devices)
 
@@ -683,11 +679,7 @@ class Deployments:
         return any(self._catalogue.get(name).row.desired == "running" for name in self._catalogue)
 
     def describe(self, name: str) -> dict[str, Any]:
-        """Return one deployment as JSON.
-
-        Raises:
-            UnknownDeploymentError: There is none.
-        """
+        """Return one deployment as JSON; raise `UnknownDeploymentError` if it does not exist."""
         known = self._catalogue.get(name)
         controller, http = self.controller, self.gateway.describe(name)
         waiting = controller.backlogs.faults(name)
@@ -732,11 +724,7 @@ class Deployments:
         return describe_worker(card, self.controller.machine, vitals)
 
     def homes(self, name: str) -> dict[str, list[str]]:
-        """Return the partitions that contain each node, by ID; empty with one partition.
-
-        Raises:
-            UnknownDeploymentError: There is none.
-        """
+        """Return each node's partitions by ID (empty with one), or raise for an unknown name."""
         return {node: list(parts) for node, parts in self._catalogue.get(name).homes.items()}
 
     async def revisions(self, name: str) -> list[Revision]:
@@ -745,11 +733,7 @@ class Deployments:
         return await asyncio.to_thread(self._store[DeploymentTable].revisions, name)
 
     async def revision(self, name: str, number: int) -> Revision:
-        """Return one revision.
-
-        Raises:
-            UnknownDeploymentError: There is no such deployment or revision.
-        """
+        """Return one revision; raise `UnknownDeploymentError` if it does not exist."""
         newest = self._catalogue.get(name).row.revision
         found = await asyncio.to_thread(self._store[DeploymentTable].revision, name, number)
         if found is None:
@@ -794,11 +778,7 @@ class Deployments:
         return {**described, "nodes": await self._conversations.nodes(name)}
 
     def journal(self, name: str) -> Journal:
-        """Return the messages and log lines of a deployment.
-
-        Raises:
-            UnknownDeploymentError: There is none.
-        """
+        """Return a deployment's messages and log lines, or raise `UnknownDeploymentError`."""
         self._catalogue.get(name)
         journal = self._journals.get(name)
         assert journal is not None, f"{name}: a known deployment has an open journal"

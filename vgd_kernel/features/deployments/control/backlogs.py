@@ -51,12 +51,12 @@ logger = logging.getLogger(__name__)
 
 @dataclass(slots=True)
 class _Log:
-    """A log that holds messages, as its worker reported it last; see `Backlogs.report`.
+    """A log that holds messages, as its worker last reported it; see `Backlogs.report`.
 
     Attributes:
         since_s: When it became a backlog.
         lost_s: When its worker was lost; None while that is connected.
-        is_announced: The deployment's log has said that the worker is gone.
+        is_announced: The loss of the worker has been written to the deployment's log.
     """
 
     deployment: str
@@ -289,7 +289,7 @@ class BacklogBook:
         ]
 
     def _orders(self, address: str) -> Json:
-        """Return what a worker is to do with its backlogs; see `tend_backlogs`."""
+        """Return the instructions for a worker's backlogs; see `tend_backlogs`."""
         orders: Json = {"routes": {}, "dead": {}, "discard": []}
         for name, log in self._on(address):
             item = self._machine.items.get(log.deployment)

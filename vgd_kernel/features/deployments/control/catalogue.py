@@ -90,11 +90,7 @@ class Catalogue:
             await self.refresh(row.name)
 
     async def refresh(self, name: str) -> Known:
-        """Reload a deployment.
-
-        Raises:
-            UnknownDeploymentError: It is not in the store.
-        """
+        """Reload a deployment; raise `UnknownDeploymentError` if it is not in the store."""
         known = await asyncio.to_thread(self._read, name)
         if known is None:
             raise self._unknown(name)
@@ -163,11 +159,7 @@ class Catalogue:
         self.stagings.pop(name, None)
 
     def get(self, name: str) -> Known:
-        """Return a deployment.
-
-        Raises:
-            UnknownDeploymentError: There is none.
-        """
+        """Return a deployment; raise `UnknownDeploymentError` if it does not exist."""
         known = self._known.get(name)
         if known is None:
             raise self._unknown(name)

@@ -26,9 +26,9 @@ def describe_deployment(
     vitals: Mapping[str, Vitals],
     faults: Iterable[Fault] = (),
 ) -> Json:
-    """Return a deployment with its partitions; ``vitals`` of workers by address.
+    """Return a deployment with its partitions.
 
-    ``faults`` are those that the server itself knows of, such as a route that is taken.
+    ``vitals`` is keyed by worker address. ``faults`` are server-side, such as a route conflict.
     """
     row = known.row
     item = machine.items.get(row.name)

@@ -109,7 +109,7 @@ class EmbeddedCluster:
         return next((text for name, text in self._failures.items() if name in self._names), "")
 
     async def start(self) -> str:
-        """Start what is not running yet and return the scheduler's address.
+        """Start the scheduler and any missing workers; return the scheduler's address.
 
         Raises:
             PlatformError: The scheduler cannot be started.

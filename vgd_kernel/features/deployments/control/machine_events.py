@@ -32,10 +32,10 @@ class Load:
         name: Its name.
         revision: Its newest revision.
         parts: The partitions of that revision.
-        wanted: It is to run.
-        first_epoch: Epochs of its replicas are above this.
-        epochs: Last epoch of each replica that was ever started.
-        cards: The last worker of each.
+        wanted: It should be running.
+        first_epoch: The epochs of its replicas are above this.
+        epochs: The last epoch of each replica that was ever started.
+        cards: The last worker of each replica.
     """
 
     name: str
@@ -103,9 +103,9 @@ class Joined:
 
     Attributes:
         card: The worker.
-        hosted: What runs there (see ``FlowHost.hosted``).
-        modules: Python modules that are installed there.
-        at_last_exit: The replicas that were executing when its previous process ended.
+        hosted: The replicas that it runs (see ``FlowHost.hosted``).
+        modules: Its installed Python modules.
+        at_last_exit: The replicas that were executing when its previous process exited.
         now: Monotonic seconds.
     """
 

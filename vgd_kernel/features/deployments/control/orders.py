@@ -109,7 +109,7 @@ class Orders:
                 self._stopping[order.name] = self._tasks.spawn(self._stop_on(order))
 
     def confirm(self, name: str, epoch: int, version: int) -> None:
-        """Tell the worker of a replica that its state is committed up to a version."""
+        """Notify a replica's worker that its state is committed up to a version."""
 
         async def send(link: Link) -> None:
             with contextlib.suppress(VgdError):  # the replica has stopped meanwhile

@@ -82,7 +82,7 @@ class Pinning:
         self._terms[copy.id] = _Terms(card, when_alone, when_alone == "here")
 
     def is_outdated(self, copy: Copy, newcomer: WorkerCard | None = None) -> bool:
-        """Return whether a replica has to be ordered again, because of a newcomer if one is named."""
+        """Return whether a replica needs a new order; only because of ``newcomer``, if given."""
         terms = self._terms.get(copy.id)
         if terms is None or copy.part is None or copy.phase != "running" or not terms.card.home:
             return False
@@ -100,9 +100,9 @@ class Pinning:
         return terms is not None and bool(card.home) and terms.card.home == card.home
 
     def awaits_home(self, copy: Copy, *, ended: bool) -> bool:
-        """Return whether a replica waits for its lost worker, however long that takes.
+        """Return whether a replica waits indefinitely for its lost worker.
 
-        One that is pinned only by default may go to a replacement once the process has ended.
+        One that is pinned only by default may move to a replacement once the process has exited.
         """
         if copy.device:
             return True
@@ -112,7 +112,7 @@ class Pinning:
         return not ended or (bool(terms.card.home) and self._choose(copy, None) == "here")
 
     def forget(self, id: str) -> None:
-        """Drop a replica of a deployment that was removed."""
+        """Drop a replica of a removed deployment."""
         self._terms.pop(id, None)
 
 

@@ -74,7 +74,7 @@ def awaits_image(copy: Copy, card: WorkerCard | None, why: str) -> bool:
 
 
 def why_missing(worker: str, rejected: Mapping[str, Rejected]) -> str:
-    """Return why a replica waits that a worker may still run from before the server started."""
+    """Return why a replica waits for a worker that may still run it from before startup."""
     state = "was rejected" if worker in rejected else "is unreachable"
     reason = f". {rejected[worker].why}" if worker in rejected else ""
     return (
@@ -94,7 +94,7 @@ def why_busy(worker: str, active: Collection[str], limit_s: float) -> str:
 
 
 def why_refused(copy: Copy, rejected: Mapping[str, Rejected]) -> str:
-    """Return a sentence about a worker that would fit a replica and cannot be used; empty without."""
+    """Return a sentence about a rejected worker that would fit a replica, if there is one."""
     labels = copy.part.placement.labels if copy.part else {}
     reasons = (each.why for each in rejected.values() if each.card.matches(labels))
     return next((f". A suitable worker was rejected: {reason}" for reason in reasons), "")

@@ -1,10 +1,10 @@
 """Finds and isolates the replica that keeps crashing workers. No I/O, no clock.
 
-A replica is *charged* for a lost worker only when it is the one candidate: the worker's activity
-record names it, no other deployment ran there, or all others have been ruled out. A worker that was
-killed while it executed no flow, or was cut off, counts against nobody.
+A replica is *charged* for a lost worker only when it is the sole candidate: the worker's activity
+record names it, no other deployment ran there, or all others have been ruled out. No replica is
+charged if the worker was killed while it executed no flow, or lost its network.
 
-A charged replica is *isolated*: it waits briefly for a worker of its own, which other deployments
+A charged replica is *isolated*: it waits briefly for a dedicated worker, which other deployments
 then avoid. If several candidates keep losing workers together, half of them are isolated, and the
 next loss shows which half has the cause. Without a spare worker, that half waits until the loss
 would have recurred, and waiting groups return one at a time.
@@ -71,9 +71,9 @@ class Verdict:
     """The result of analyzing a lost worker.
 
     Attributes:
-        charged: The replicas that ended it, all of one deployment.
+        charged: The replicas that crashed it, all of one deployment.
         group: The group that was isolated; 0 for none.
-        wait_s: How long that group may wait for a worker of its own.
+        wait_s: How long that group may wait for a dedicated worker.
     """
 
     charged: Collection[str] = ()

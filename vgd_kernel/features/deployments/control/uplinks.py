@@ -66,7 +66,7 @@ class Device:
         return self.multiplexer.open(LINK)
 
     def report_refusal(self, reason: str) -> None:
-        """Have it log why the server refuses it."""
+        """Make the worker log why the server rejects it."""
         with contextlib.suppress(ConnectionError):
             self.multiplexer.open(NOTICE + reason)[1].close()
 

@@ -32,11 +32,11 @@ def wiring_of(
     """Return a replica's wiring.
 
     Args:
-        copy: Its ID.
+        copy: The replica's ID.
         item: Its deployment.
         crossings: All crossings of the revision that it runs.
-        workers: By address.
-        split: How the messages are divided while there is a canary.
+        workers: The workers, by address.
+        split: The traffic split, during a canary.
     """
     mine = partition_of(copy)
     found: Json = {"out": [], "in": [], "senders": {}}

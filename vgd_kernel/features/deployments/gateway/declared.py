@@ -25,12 +25,12 @@ class Route:
     """A route of a deployment.
 
     Attributes:
-        claim: The requests that it takes.
+        claim: The requests that it matches.
         kind: ``http``, ``websocket``, ``chat``, ``dashboard``, ``offer`` or ``questions``; empty
-            for what a node serves only for its own use.
-        node: The ID of its node; empty when only the worker has reported the route.
-        name: Name of that node.
-        labels: What its part of the flow requires of a worker.
+            for a node's internal route.
+        node: Its node's ID; empty if only the worker has reported the route.
+        name: That node's name.
+        labels: The worker labels that its partition requires.
     """
 
     claim: Claim
@@ -46,10 +46,10 @@ def declared_routes(
     """Return the routes of the enabled nodes, except those that need a worker's own variables.
 
     Args:
-        flow: Entries of the document.
-        placement: What the flow as a whole requires of its workers.
+        flow: The document's entries.
+        placement: The requirements of the flow as a whole.
         environment: The deployment's variables.
-        root: What precedes all paths, such as ``/api``; may be empty.
+        root: The prefix of all paths, such as ``/api``; may be empty.
     """
     if not any(map(serves_http, flow)):
         return []

@@ -54,8 +54,8 @@ class Ports:
     Attributes:
         state: Call `save` after changing it.
         is_new: There was no stored state.
-        failure: Why ``http_port`` is not held although it is wanted; empty otherwise.
-        holder: Who has it then, if that is a process of this user.
+        failure: Why ``http_port`` is wanted but could not be opened; otherwise empty.
+        holder: The process that has that port instead, if it belongs to this user.
     """
 
     def __init__(
@@ -110,7 +110,7 @@ class Ports:
 
     @property
     def port(self) -> int:
-        """Where the gateway listens; 0 when it does not."""
+        """The port that the gateway listens on; 0 if there is none."""
         listener = self._main or self._own
         return listener.port if listener is not None else 0
 

@@ -45,7 +45,7 @@ WAIT_S = 10.0
 """How long a request waits for a deployment that is starting or moving; GitHub waits as long."""
 
 CHECK_S = 1.0
-"""How often the gateway looks for a port that has become free, and for a ``vgd serve``."""
+"""How often the gateway checks for a port that has become free, and for a ``vgd serve``."""
 
 BATCH_S = 0.2
 """Changes from other machines are batched, because an update scans every worker."""
@@ -122,7 +122,7 @@ class Gateway:
         controller.on_link, controller.on_routes = self._on_link, self._on_routes
 
     async def start(self, ports: Ports) -> None:
-        """Begin to serve, once the catalogue is loaded."""
+        """Start serving. The catalog must be loaded first."""
         await ports.load()
         self._root = root_of(ports.settings)
         equip(self._routes, ports.settings)

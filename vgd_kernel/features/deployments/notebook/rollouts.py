@@ -1,4 +1,4 @@
-"""Notebook displays for a deployment's revision history and for a promotion preview."""
+"""Notebook displays for a deployment: its replica chart, history and promotion preview."""
 
 from __future__ import annotations
 

@@ -63,13 +63,13 @@ class Tally(NamedTuple):
 def add_events(
     logs: Sequence[float], old: Tally, new: Tally, tolerance: float
 ) -> tuple[float, ...]:
-    """Return the log likelihood ratios that ``new`` has more events, after one more slice.
+    """Update the log likelihood ratios that ``new`` has more events with one more slice.
 
     Args:
-        logs: Those so far, one for each of `FACTORS`.
-        old: Messages and events of one revision in the slice.
-        new: Those of the other.
-        tolerance: 0.25 tolerates a quarter more.
+        logs: The ratios so far, one for each of `FACTORS`.
+        old: The messages and events of one revision in the slice.
+        new: The same for the other revision.
+        tolerance: A fraction; 0.25 tolerates 25 % more.
     """
     if old.count <= 0 or new.count <= 0:
         return tuple(logs)
@@ -98,8 +98,8 @@ def of_means(excess: float, weight: float, variance: float) -> float:
 
     Args:
         excess: The difference.
-        weight: What it rests on: ``n * m / (n + m)`` for n and m values, summed over the slices.
-        variance: Of one value; above 0.
+        weight: The effective sample size: ``n * m / (n + m)``, summed over the slices.
+        variance: The variance of one value; above 0.
     """
     if excess <= 0:
         return 0.0

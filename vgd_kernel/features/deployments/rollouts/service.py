@@ -373,11 +373,13 @@ class Rollouts:
     async def amend(
         self, name: str, by_revision: Mapping[int, DeviceValues], devices: Sequence[str]
     ) -> None:
-        """Change values in the revisions of a rollout, and restart the devices; as in `add`.
+        """Change device values in both revisions of a rollout, and restart those devices.
+
+        Locking is as in `add`.
 
         Raises:
-            DeploymentStateError: One is offline or starting. It would miss the change, since the
-                number of its revision stays the same.
+            DeploymentStateError: A device is offline or starting. It would miss the change, because
+                its revision number stays the same.
         """
 
         def restartable(consequence: str) -> list[str]:
@@ -446,7 +448,7 @@ class Rollouts:
         """Finish or abort a rollout; the caller holds the lock.
 
         Raises:
-            DeploymentStateError: None is in progress.
+            DeploymentStateError: No rollout is in progress.
         """
         outcome = self.outcome(name)
         if outcome is None or outcome.course is None:

@@ -37,23 +37,23 @@ class DeviceHealth:
 
 
 class Waves(BaseModel):
-    """The progress of one change.
+    """The progress of one change through its waves.
 
     Attributes:
         shares: See `SHARES`. They are rounded up, and a wave without a device is skipped.
         soak_s: How long the devices of a wave must be healthy together.
-        healthy_within_s: A device fails when it was not healthy for this long during its wave.
+        healthy_within_s: A device fails if it is unhealthy for this long during its wave.
         max_failures: How many devices may fail.
         verdict: ``running`` until the last wave has passed, or too many devices have failed.
-        number: Of the current wave; 0 before the first.
+        number: The current wave's number; 0 before the first.
         current: The devices of that wave.
-        released: The devices that are to have the change.
-        excused: Those that had failed before they got it; they do not count while they still fail.
+        released: The devices that should have the change.
+        excused: The devices that failed before they got it; ignored while they still fail.
         failures: Why devices have failed, by name.
-        unhealthy_s: For how long each device of the current wave was not healthy.
-        soaked_s: For how long all of them were.
+        unhealthy_s: How long each device of the current wave has been unhealthy.
+        soaked_s: How long all of them have been healthy.
         seen_online: The devices that were online during the rollout.
-        outage_s: For how long too many of them have been offline.
+        outage_s: How long too many of them have been offline.
         obstacle: What the wave is waiting for.
     """
 

@@ -1,4 +1,4 @@
-"""REST routes that list, deploy, start, stop, scale, roll back and delete deployments."""
+"""REST routes that deploy, inspect, start, stop, scale, move, roll back and delete flows."""
 
 from __future__ import annotations
 

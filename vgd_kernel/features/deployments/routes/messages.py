@@ -1,4 +1,4 @@
-"""REST routes that send messages and queries to a deployment, and read its debug output."""
+"""REST routes that send messages and queries to a deployment, and read its output and log."""
 
 from __future__ import annotations
 

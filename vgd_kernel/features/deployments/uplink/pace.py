@@ -26,7 +26,7 @@ class Pace:
 
     @property
     def ping_s(self) -> float:
-        """A side that has sent nothing for this long sends a ping; heartbeats usually come first."""
+        """The idle time after which a side sends a ping; heartbeats usually come first."""
         return self.beat_s * 1.2
 
 

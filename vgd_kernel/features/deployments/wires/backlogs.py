@@ -195,7 +195,7 @@ class Backlogs:
                 self._open(name)
 
     def lead(self, name: str, channel: str, peers: Sequence[Peer | None]) -> None:
-        """Send a backlog to the replicas that receive a wire; it waits while there are none."""
+        """Send a backlog to the replicas that receive a wire; it waits if there are none."""
         backlog = self.adopted.get(name)
         if backlog is None or name not in self._lanes:
             return

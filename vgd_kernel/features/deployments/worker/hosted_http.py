@@ -57,7 +57,7 @@ class WorkerHttp:
 
     Attributes:
         routes: All routes together, as the worker's own port serves them.
-        notice: The last one of a server; None without a server or with an older one.
+        notice: The last notice from a server; None without a server, or with an older one.
     """
 
     def __init__(self, server: FlowHttpServer) -> None:

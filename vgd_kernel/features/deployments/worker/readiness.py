@@ -1,4 +1,4 @@
-"""A worker's readiness probe for load balancers, and its graceful drain on shutdown."""
+"""A worker's metrics and readiness probe, and its graceful drain on shutdown."""
 
 from __future__ import annotations
 
