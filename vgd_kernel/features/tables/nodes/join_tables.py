@@ -431,23 +431,23 @@ def _may_be_near(unmatched: pd.Series[Any], right_keys: pd.Series[Any]) -> bool:
     return bool(outlines) and not outlines.isdisjoint(map(outline, right_keys.tolist()))
 
 
-def near_misses(unmatched: pd.DataFrame, theirs: pd.DataFrame, names: Sequence[str]) -> str:
+def near_misses(unmatched: pd.DataFrame, right_keys: pd.DataFrame, names: Sequence[str]) -> str:
     """Return the warning about keys that would match if more were ignored, or an empty string.
 
     Args:
         unmatched: The distinct keys of the first table that have no match, in order of appearance.
-        theirs: The keys of the second table, in columns with the same labels and types.
+        right_keys: The keys of the second table, in columns with the same labels and types.
         names: The key columns.
     """
     if unmatched.empty or not any(kind_of(column) == "text" for _, column in unmatched.items()):
         return ""
     key_tables, has_match = functions()["key_tables"], functions()["has_match"]
-    labels, theirs = list(unmatched.columns), theirs.dropna().drop_duplicates()
-    loose, others = key_tables(unmatched, theirs, labels, _DIFFERENCES)
+    labels, right_keys = list(unmatched.columns), right_keys.dropna().drop_duplicates()
+    loose, others = key_tables(unmatched, right_keys, labels, _DIFFERENCES)
     if not (is_near := has_match(loose, others)).any():
         return ""
-    near, partners = unmatched[is_near], theirs[has_match(others, loose[is_near])]
-    example = theirs[has_match(others, loose[is_near].head(1))].iloc[0]
+    near, partners = unmatched[is_near], right_keys[has_match(others, loose[is_near])]
+    example = right_keys[has_match(others, loose[is_near].head(1))].iloc[0]
     needed = list(_DIFFERENCES)
     for difference in _DIFFERENCES:
         fewer = [each for each in needed if each != difference]

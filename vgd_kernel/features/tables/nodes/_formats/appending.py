@@ -60,8 +60,8 @@ def in_order_of(frame: pd.DataFrame, names: Sequence[str]) -> pd.DataFrame:
         return frame
     if sorted(actual) != sorted(set(expected)):
         raise ValueError(
-            f"it has the columns {listed(expected)}, but the table has {listed(actual)}. Match them "
-            'with "select columns", or choose another file'
+            f"it has the columns {listed(expected)}, but the table has {listed(actual)}. Match "
+            'them with "select columns", or choose another file'
         )
     return frame.iloc[:, [actual.index(name) for name in expected]]
 

@@ -347,8 +347,8 @@ def find_footer(
                 verdict = "note" if len(footer) < options.footer_rows else "data"
             if verdict == "maybe data":
                 reading.warnings.append(
-                    f"The last row ({rows_summary([row])}) may be a note but was read as data. Set "
-                    '"Footer rows" to confirm or change this.'
+                    f"The last row ({rows_summary([row])}) may be a note but was read as data. "
+                    'Set "Footer rows" to confirm or change this.'
                 )
             if verdict.endswith("data"):
                 break

@@ -171,8 +171,8 @@ def _download(url: str, scratch: Path, options: Options) -> Source:
         ):
             if not response.is_success:
                 raise TableError(
-                    f"{shown} returned {response.status_code} {response.reason_phrase}. Check the URL "
-                    "and make sure that it does not require a login."
+                    f"{shown} returned {response.status_code} {response.reason_phrase}. Check the "
+                    "URL and make sure that it does not require a login."
                 )
             name = PurePosixPath(unquote(urlsplit(url).path)).name or shown
             return _saved(name, url, response.iter_bytes(_CHUNK_BYTES), scratch, options)

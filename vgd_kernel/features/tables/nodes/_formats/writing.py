@@ -42,7 +42,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import (
     suffix_of,
     without_secrets,
 )
-from vgd_kernel.features.tables.nodes._helpers.strays import numbers_beside_words
+from vgd_kernel.features.tables.nodes._helpers.notation import numbers_beside_words
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
 from vgd_kernel.system.files import locked_folder
 from vgd_kernel.system.sqlite import opened
@@ -223,8 +223,9 @@ def _store(
         ]
         if configured.sheet[31:]:
             warnings.append(
-                f"Excel allows 31 characters, so the sheet is named {quoted(configured.sheet[:31])}. "
-                "Names that begin alike write to this same sheet. Choose a shorter name."
+                "Excel allows 31 characters, so the sheet is named "
+                f"{quoted(configured.sheet[:31])}. Names that begin alike write to this same "
+                "sheet. Choose a shorter name."
             )
         if exists and zipfile.is_zipfile(old):
             return warnings + write_sheet(

@@ -23,11 +23,9 @@ _MODULES = (
     "joins",
     "notation",
     "ordering",
-    "strays",
     "strings",
     "summaries",
     "times",
-    "windows",
 )
 
 

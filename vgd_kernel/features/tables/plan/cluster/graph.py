@@ -62,12 +62,12 @@ class Graph:
             for number in range(count)
         ]
 
-    def values(self, wanted: Sequence[TaskRef]) -> list[Any]:
+    def values(self, refs: Sequence[TaskRef]) -> list[Any]:
         """Return the results of tasks; see `compute`."""
-        results = dict(self.compute(wanted))
-        return [results[at] for at in range(len(wanted))]
+        results = dict(self.compute(refs))
+        return [results[at] for at in range(len(refs))]
 
-    def compute(self, wanted: Sequence[TaskRef]) -> Iterator[tuple[int, Any]]:
+    def compute(self, refs: Sequence[TaskRef]) -> Iterator[tuple[int, Any]]:
         """Yield the position and result of each task as it ends.
 
         Raises:
@@ -75,10 +75,10 @@ class Graph:
             QueryError: polars has.
             CancelledError: The work was cancelled, and so were the remaining tasks.
         """
-        if not wanted:
+        if not refs:
             return
-        splits = [each for each in self._needed(wanted).values() if each.func is tasks.split]
-        watched = [*wanted, *(self.add(len, TaskRef(each.key)) for each in splits)]  # for progress
+        splits = [each for each in self._needed(refs).values() if each.func is tasks.split]
+        watched = [*refs, *(self.add(len, TaskRef(each.key)) for each in splits)]  # for progress
         if self._client.status != "running":
             raise _failure(ConnectionError("the scheduler is not connected"))
         keys = [each.key for each in watched]
@@ -95,7 +95,7 @@ class Graph:
                 for download in futures.wait(pending, _POLL_S, futures.FIRST_COMPLETED).done:
                     at, result = pending.pop(download), _result(download)
                     submitted[at].release()
-                    if at < len(wanted):
+                    if at < len(refs):
                         yield at, result
                     loop.call_soon_threadsafe(slots.release)
         finally:
@@ -109,8 +109,8 @@ class Graph:
         await slots.acquire()
         return await self._client.gather(future, direct=False, asynchronous=True)
 
-    def _needed(self, wanted: Sequence[TaskRef]) -> dict[Any, Task]:
-        needed, keys = {}, [each.key for each in wanted]
+    def _needed(self, refs: Sequence[TaskRef]) -> dict[Any, Task]:
+        needed, keys = {}, [each.key for each in refs]
         while keys:
             if (key := keys.pop()) not in needed:
                 needed[key] = self._tasks[key]
