@@ -11,7 +11,7 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.engine.guard import guard_for
-from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.home import DataDirectory
 from vgd_kernel.features.nodered.runtime.holding import FlowsHold, ServedElsewhereError
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.errors import FlowError
@@ -51,7 +51,7 @@ def test_two_workers_do_not_share_a_home(tmp_path):
     )
     with python(code, tmp_path / "w/lock") as other:
         assert other.stdout.readline().strip() == b"True"
-        home = Home.open(tmp_path / "w", tmp_path / "key")
+        home = DataDirectory.open(tmp_path / "w", tmp_path / "key")
     home.close()
     assert home.folder.name == "w+2"
 

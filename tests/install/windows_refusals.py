@@ -11,7 +11,7 @@ from types import SimpleNamespace
 
 from vgd_kernel import Flow
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.deployments.worker.restarting import Restart
+from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
 from vgd_kernel.features.upgrades.eligibility import REFUSALS
 from vgd_kernel.features.upgrades.worker_part import _capability
 from vgd_kernel.system import host
@@ -51,4 +51,4 @@ if __name__ == "__main__":
     refuses("requires Linux with systemd", "worker", "install")
     refuses("requires Linux with systemd", "worker", "uninstall")
     refuses("does not support Windows", "serve", "--hub")
-    assert "runs on Windows" in REFUSALS[_capability(SimpleNamespace(restart=Restart({})))]
+    assert "runs on Windows" in REFUSALS[_capability(SimpleNamespace(restart=ProcessRestart({})))]

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from vgd_kernel.equipment import deployment_services
 from vgd_kernel.features.deployments.joining import SCHEDULER, join
-from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.home import DataDirectory
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.network import HttpServer
@@ -27,7 +27,7 @@ async def main(token: str, names: list[str]) -> None:
                 (identity.folder / SCHEDULER).read_text(),
                 identity=identity,
                 labels={"role": "meter"},
-                home=Home.open(folder / identity.name, folder / "worker.key"),
+                home=DataDirectory.open(folder / identity.name, folder / "worker.key"),
                 wire_logs=folder / "wires",
                 dial_out="on",
             )

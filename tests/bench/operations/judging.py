@@ -15,7 +15,7 @@ from typing import Literal
 
 from vgd_kernel.features.deployments.probe import SAMPLE_EVERY_S, bucket_of
 from vgd_kernel.features.deployments.rollouts.behavior import Behavior
-from vgd_kernel.features.deployments.rollouts.course import Course, Look
+from vgd_kernel.features.deployments.rollouts.course import Observation, RolloutState
 from vgd_kernel.features.deployments.rollouts.ends import End
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
 from vgd_kernel.features.deployments.rollouts.judge import Trial
@@ -101,7 +101,7 @@ def simulate(
     is_steady: bool = False,
     fault: Fault = "",
     shape: tuple[float, float] | None = None,
-) -> Course:
+) -> RolloutState:
     """Return the course of a rollout with the default plan, at its verdict or the end of its time.
 
     Args:
@@ -131,25 +131,25 @@ def simulate(
     old.timed_from_s = new.timed_from_s = 0 if plan.splits else -BASELINE_S
     past += [old.slice(at_s, 2, _poisson(rng, rate * 2)) for at_s in range(-40, 0, 2)]
     past = [*past[2:-20], dict(sum(map(Counter, past[-20:-1]), Counter())), past[-1]]
-    course = Course(
+    course = RolloutState(
         plan=plan,
         base=1,
         sources=("source",) if plan.splits else (),
         trial=Trial.begin(goals, goals, past),
         behavior=Behavior.begin(ends, past, is_in_place=not plan.splits),
     )
-    course.step(Look(0.0), goals)
+    course.step(Observation(0.0), goals)
     while course.phase == "judging":
         now_s, messages = course.judged_s, _poisson(rng, rate * step_s)
         if now_s % 20 == 0:
             change_luck()
         share = _binomial(rng, messages, course.share / 100) if plan.splits else messages
         stable = old.slice(now_s, step_s, messages - share) if plan.splits else None
-        course.step(Look(step_s, old=stable, new=new.slice(now_s, step_s, share)), goals)
+        course.step(Observation(step_s, old=stable, new=new.slice(now_s, step_s, share)), goals)
     return course
 
 
-def is_stopped(course: Course) -> bool:
+def is_stopped(course: RolloutState) -> bool:
     """Tell whether a revision was rolled back or held."""
     return course.ruling == "rolled back" or bool(course.held_for)
 

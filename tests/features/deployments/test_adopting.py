@@ -40,7 +40,7 @@ class NoCluster:
 
 async def test_a_refused_worker_keeps_a_deployment_until_it_has_ended(tmp_path, monkeypatch):
     """1. one of another version may still run it; 2. it ends, and others may have it."""
-    monkeypatch.setattr(controller, "LOOK_AGAIN_S", 0.01)
+    monkeypatch.setattr(controller, "RETRY_S", 0.01)
     command = [sys.executable, "-c", "print(flush=True); input()", "vgd", "worker"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         process.stdout.readline()  # until it runs, its command line may be empty

@@ -100,7 +100,7 @@ async def plant(tmp_path, monkeypatch):
     """Five messages wait on the worker "a"; the center is away."""
     for module, name in ((backlogs, "UNCLAIMED_S"), (backlogs, "STALLED_S"), (book, "STALLED_S")):
         monkeypatch.setattr(module, name, 0)
-    monkeypatch.setattr(book, "LOOK_S", 0.05)
+    monkeypatch.setattr(book, "POLL_S", 0.05)
     plant = Plant(tmp_path)
     await plant.platform.start()
     try:

@@ -15,7 +15,7 @@ from waiting import until
 
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.wires import Exchange
-from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.home import DataDirectory
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.healing.dead_letters import dead_letters_in
@@ -79,7 +79,7 @@ class Worker:
         self._boot()
 
     def _boot(self):
-        self.home = Home.open(self.folder / f"home{self.boots}", self.folder / "key")
+        self.home = DataDirectory.open(self.folder / f"home{self.boots}", self.folder / "key")
         registry = Registry({**installed().classes, "slow": Slow, "sink": Sink})
         keys = CurveKeys(*zmq.curve_keypair())
         exchange = partial(Exchange, keys, "127.0.0.1", folder=self.folder / "wires")

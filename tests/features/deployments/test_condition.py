@@ -2,7 +2,7 @@
 
 from vgd_kernel.features.deployments.condition import condition_of, faults_of
 from vgd_kernel.features.deployments.control.legacy_faults import judge, with_faults
-from vgd_kernel.features.deployments.copies import Copy, Item, Part
+from vgd_kernel.features.deployments.copies import Copy, Part, ReplicaSet
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.graph import unknown_type
 from vgd_kernel.model.registry import Registry
@@ -16,7 +16,9 @@ def condition(state="running", **faults):
         Copy(f"plant/{name}", 1, Part(name), phase="running", faults=each)
         for name, each in faults.items()
     ]
-    whole = condition_of(state, "", copies, Item("plant", 1, 0, {copy.id: copy for copy in copies}))
+    whole = condition_of(
+        state, "", copies, ReplicaSet("plant", 1, 0, {copy.id: copy for copy in copies})
+    )
     return whole["state"], whole["reason"]
 
 

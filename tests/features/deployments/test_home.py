@@ -9,7 +9,7 @@ import pytest
 from waiting import until
 
 from vgd_kernel.features.deployments.worker import saved_flow
-from vgd_kernel.features.deployments.worker.home import Home, home_folder
+from vgd_kernel.features.deployments.worker.home import DataDirectory, home_folder
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
@@ -38,7 +38,7 @@ PINNED = Order("f", 7, 1, FLOW, {"PASSWORD": "hunter2"}, when_alone="here")
 def boot(tmp_path):
     @asynccontextmanager
     async def run():
-        home = Home.open(tmp_path / "edge", tmp_path / "worker.key")
+        home = DataDirectory.open(tmp_path / "edge", tmp_path / "worker.key")
         host = FlowHost(Registry({"count": Count}), {}, {}, home=home)
         try:
             await host.resume()

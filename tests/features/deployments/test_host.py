@@ -13,7 +13,7 @@ from ports import closed_port
 from waiting import until
 
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.deployments.pulse import Pulse
+from vgd_kernel.features.deployments.pulse import Heartbeat
 from vgd_kernel.features.deployments.wires import Exchange, Peer
 from vgd_kernel.features.deployments.worker import host as hosting
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
@@ -108,7 +108,7 @@ async def test_node_types_are_imported_beside_the_loop_since_other_flows_run_the
 
 
 async def test_a_stranger_who_sends_messages_is_told_to_the_deployments(tmp_path, monkeypatch):
-    monkeypatch.setattr(hosting, "STRANGER_S", 0.01)
+    monkeypatch.setattr(hosting, "UNKNOWN_KEY_S", 0.01)
 
     def opened(authorize):
         keys = CurveKeys(*zmq.curve_keypair())
@@ -247,7 +247,7 @@ async def test_a_watcher_gets_a_whole_frame_and_then_what_changes(host):
 @contextlib.asynccontextmanager
 async def served(host, *, token="secret"):
     """Serve a host, with a pulse, and give its card."""
-    pulse = Pulse("127.0.0.1")
+    pulse = Heartbeat("127.0.0.1")
     card = WorkerCard("w", "127.0.0.1", 0, pulse.port, token, protocol=PROTOCOL)
     endpoint = Endpoint(host, card, on_shutdown=lambda: None, on_scheduler=lambda _: None)
     pulse.start()
@@ -345,7 +345,7 @@ async def test_a_worker_that_ends_is_noticed_at_once_and_open_requests_fail(host
 
 
 async def test_a_pulse_that_is_silent_ends_the_link(host):
-    class Mute(Pulse):
+    class Mute(Heartbeat):
         def start(self):
             pass  # it listens, but never beats, like a process that was stopped
 

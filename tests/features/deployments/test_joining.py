@@ -10,7 +10,7 @@ import time
 import pytest
 from ports import closed_port
 
-from vgd_kernel.features.deployments.joining import SCHEDULER, Door, join
+from vgd_kernel.features.deployments.joining import SCHEDULER, EnrollmentEndpoint, join
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.contexts import peer_of
@@ -24,7 +24,9 @@ def authority(tmp_path):
 @contextlib.asynccontextmanager
 async def opened(authority, tmp_path, scheduler="tls://10.0.0.1:8786"):
     server = authority.issue("hub", "server", tmp_path / "hub")
-    async with Door(authority, server, lambda: scheduler).open("127.0.0.1", 0) as port:
+    async with EnrollmentEndpoint(authority, server, lambda: scheduler).open(
+        "127.0.0.1", 0
+    ) as port:
         yield f"127.0.0.1:{port}", server
 
 
@@ -55,7 +57,9 @@ async def test_nobody_in_between_learns_the_secret_of_a_token(authority, tmp_pat
 @pytest.mark.asyncio
 async def test_a_worker_that_poses_as_the_server_learns_it_neither(authority, tmp_path):
     thief = authority.issue("edge-9", "worker", tmp_path / "edge-9")
-    async with Door(authority, thief, lambda: "tls://x:1").open("127.0.0.1", 0) as port:
+    async with EnrollmentEndpoint(authority, thief, lambda: "tls://x:1").open(
+        "127.0.0.1", 0
+    ) as port:
         with pytest.raises(PeerError, match="is the worker edge-9, not a server"):
             await join(f"{authority.invite('a', 'worker')}@127.0.0.1:{port}", tmp_path / "a")
 
@@ -143,7 +147,7 @@ async def test_a_shared_token_expires_and_can_be_revoked(authority, tmp_path):
 @pytest.mark.asyncio
 @pytest.mark.parametrize("uses", [None, 1])
 async def test_a_retry_after_a_lost_answer_is_no_second_use(authority, tmp_path, monkeypatch, uses):
-    answer, losses = Door._answer, [True, False, True, False]
+    answer, losses = EnrollmentEndpoint._answer, [True, False, True, False]
 
     async def lossy(self, request, writer):
         result = await answer(self, request, writer)
@@ -151,7 +155,7 @@ async def test_a_retry_after_a_lost_answer_is_no_second_use(authority, tmp_path,
             writer.transport.abort()
         return result
 
-    monkeypatch.setattr(Door, "_answer", lossy)
+    monkeypatch.setattr(EnrollmentEndpoint, "_answer", lossy)
     async with opened(authority, tmp_path) as (address, _):
         invitation = f"{authority.invite('meter', 'worker', uses=uses)}@{address}"
         with pytest.raises(PeerError, match="closed the connection"):

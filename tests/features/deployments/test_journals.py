@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from vgd_kernel.features.deployments.control.journals import Journal, JournalBook
+from vgd_kernel.features.deployments.control.journals import Journal, Journals
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.journal import Cursor, Record
 from vgd_kernel.model.placement import Placement
@@ -91,12 +91,12 @@ async def test_a_book_writes_what_is_new_and_reads_it_again(tmp_path):
     store[DeploymentTable].put(
         "f", flow=[], placement=Placement(), environment={}, owner="", now=1.0
     )
-    book = JournalBook(store, size=5)
+    book = Journals(store, size=5)
     opened = await book.open("f")
     assert await book.open("f") is opened
     opened.take_up("f", 1, batch(1, 2))
     await book.write()
-    again = await JournalBook(store, size=5).open("f")
+    again = await Journals(store, size=5).open("f")
     assert again.recent(5) == [
         Record(1, "debug", "out", {"n": 1}),
         Record(2, "debug", "out", {"n": 2}),

@@ -38,7 +38,7 @@ def test_the_end_of_a_server_that_has_become_the_only_one_frees_the_lease():
 
 @pytest.mark.asyncio
 async def test_after_a_reboot_it_finds_the_scheduler_that_answers(tmp_path, monkeypatch):
-    monkeypatch.setattr(leaders, "LOOK_S", 5.0)
+    monkeypatch.setattr(leaders, "POLL_S", 5.0)
     async with await asyncio.start_server(lambda _, w: w.close(), "127.0.0.1", 0) as listener:
         there = f"tls://127.0.0.1:{listener.sockets[0].getsockname()[1]}"
         Leaders(tmp_path, print).greet(Connection(), 3, [there, "tls://gone:x"], stays=False)

@@ -12,7 +12,7 @@ from waiting import until
 from vgd_kernel.features.deployments import lease, vitals
 from vgd_kernel.features.deployments.lease import LEASE_S, Lease
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.deployments.vitals import keep_beating
+from vgd_kernel.features.deployments.vitals import poll_vitals
 from vgd_kernel.features.deployments.worker import endpoint
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.worker import serve
@@ -170,7 +170,7 @@ async def test_a_worker_behind_a_cut_cable_pauses_what_must_run_once(monkeypatch
                 asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S)),
             ]
             if beats:
-                tasks.append(asyncio.ensure_future(keep_beating(link, list, told.append)))
+                tasks.append(asyncio.ensure_future(poll_vitals(link, list, told.append)))
 
             async def end():
                 for task in tasks:

@@ -7,7 +7,7 @@ from placing import Bench, card, hosted, part
 
 from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED, LOSSES_WITHIN_S
 from vgd_kernel.features.deployments.control.machine_events import (
-    NEVER_HEARD,
+    NEVER_SEEN,
     Expired,
     FollowOn,
     Forget,
@@ -272,11 +272,11 @@ def away():
 
 def test_what_ran_once_on_a_worker_out_of_reach_goes_on_there_when_it_is_back(away):
     assert away.do(Joined(card("a", 1), (hosted("f", 11),))) == [FollowOn("h:1", "f", 11)]
-    assert away.do(Expired("h:1", NEVER_HEARD)) == []
+    assert away.do(Expired("h:1", NEVER_SEEN)) == []
 
 
 def test_what_ran_once_on_a_worker_out_of_reach_starts_elsewhere_when_that_has_ended(away):
-    assert away.do(Expired("h:1", NEVER_HEARD)) == [
+    assert away.do(Expired("h:1", NEVER_SEEN)) == [
         Place("f", 12, "h:5"),
         StartOn("h:5", "f", 12, 1),
     ]

@@ -9,8 +9,8 @@ from mesh.members import meshes
 from ports import closed_port, free_port
 from waiting import until
 
-from vgd_kernel.features.deployments.control.mesh_directory import MeshDirectory, leading
-from vgd_kernel.features.deployments.worker.belonging import Belonging
+from vgd_kernel.features.deployments.control.mesh_directory import MeshDirectory, lead_mesh
+from vgd_kernel.features.deployments.worker.belonging import ClusterRecord
 from vgd_kernel.features.deployments.worker.meshing import WorkerMesh
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.card import WorkerCard
@@ -33,7 +33,7 @@ async def test_a_worker_without_an_address_follows_whichever_server_leads(tmp_pa
         try:
             for name in ("first", "second"):
                 identity, scheduler = make.identity(name, "server"), f"tls://{name}:1"
-                async with leading(SETTINGS, identity, HERE, 4711, scheduler, cards.extend):
+                async with lead_mesh(SETTINGS, identity, HERE, 4711, scheduler, cards.extend):
                     await until(lambda at=scheduler: at in schedulers and cards)
                     assert cards[-1] == CARD
                     if name == "first":
@@ -56,7 +56,7 @@ async def test_the_servers_of_two_folders_share_an_identity_but_no_worker(tmp_pa
         hub, edge, cards, schedulers = make.identity("hub", "server"), make.identity("edge"), {}, []
         own, other = [
             await stack.enter_async_context(
-                leading(
+                lead_mesh(
                     settings, hub, HERE, 0, f"tls://{id}:1", cards.setdefault(id, []).extend, id
                 )
             )
@@ -77,8 +77,8 @@ async def test_the_servers_of_two_folders_share_an_identity_but_no_worker(tmp_pa
         newcomer = await make("newcomer", via=worker.mesh, mesh_pace="wan")
         await until(lambda: newcomer.greeting.cluster == "own")
     for scheduler in ("", "tls://by-name:1", "tls://own:1"):
-        assert Belonging(edge.folder, scheduler).cluster == "own"
-    assert Belonging(edge.folder, "tls://other:1").cluster not in ("", "own")
+        assert ClusterRecord(edge.folder, scheduler).cluster == "own"
+    assert ClusterRecord(edge.folder, "tls://other:1").cluster not in ("", "own")
 
 
 async def test_a_card_with_another_name_than_the_certificate_is_not_taken(tmp_path):

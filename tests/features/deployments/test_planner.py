@@ -7,17 +7,17 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.features.deployments.planner import Ask, Seat, plan
+from vgd_kernel.features.deployments.planner import Candidate, Requirements, plan
 
 PLANT, OFFICE = {"site": "plant"}, {"site": "office"}
 
 
 def seat(name, labels=None, **resources):
-    return Seat(name, name, labels or {}, resources)
+    return Candidate(name, name, labels or {}, resources)
 
 
 def ask(id, labels=None, *, near="", apart="", **resources):
-    return Ask(id, id.partition("/")[0], labels or {}, resources, near, apart)
+    return Requirements(id, id.partition("/")[0], labels or {}, resources, near, apart)
 
 
 @pytest.mark.parametrize(
@@ -28,7 +28,7 @@ def ask(id, labels=None, *, near="", apart="", **resources):
         # the emptiest worker, then the first by name
         ([ask("a"), ask("b"), ask("c")], [seat("2"), seat("1")], {"a": "1"},
          {"a": "1", "b": "2", "c": "1"}),
-        ([ask("a")], [Seat("1", "1", load=2), Seat("2", "2", load=1)], {}, {"a": "2"}),
+        ([ask("a")], [Candidate("1", "1", load=2), Candidate("2", "2", load=1)], {}, {"a": "2"}),
         # what is taken is not there for others
         ([ask("a", GPU=1), ask("b", GPU=1)], [seat("1", GPU=1), seat("2", GPU=1)], {},
          {"a": "1", "b": "2"}),
@@ -51,7 +51,7 @@ def ask(id, labels=None, *, near="", apart="", **resources):
          {"a": "2", "b": "2"}),
         # and moves when its worker is lost, drained or does not fit any more
         ([ask("a")], [seat("1")], {"a": "gone"}, {"a": "1"}),
-        ([ask("a")], [Seat("1", "1", leaving=True), seat("2")], {"a": "1"}, {"a": "2"}),
+        ([ask("a")], [Candidate("1", "1", leaving=True), seat("2")], {"a": "1"}, {"a": "2"}),
         ([ask("a", PLANT)], [seat("1", OFFICE), seat("2", PLANT)], {"a": "1"}, {"a": "2"}),
     ],
 )  # fmt: skip
@@ -79,11 +79,11 @@ def test_copies_are_placed_by_the_rules(asks, seats, present, places):
         ([ask("a"), ask("b", near="a", apart="a")], [seat("1")],
          ('parts that must share a worker require a worker with a and one without it, '
              'which is impossible. Change the placement of one of them.')),
-        ([Ask("a", "a", PLANT, modules=frozenset({"numpy", "pandas"}))],
-         [Seat("1", "1", PLANT, modules=frozenset({"numpy"})), seat("2")],
+        ([Requirements("a", "a", PLANT, modules=frozenset({"numpy", "pandas"}))],
+         [Candidate("1", "1", PLANT, modules=frozenset({"numpy"})), seat("2")],
          ('no eligible worker has all Python modules that its nodes need: 1 lacks '
              'pandas. Install them there and restart the worker.')),
-        ([ask("a")], [Seat("1", "1", leaving=True)],
+        ([ask("a")], [Candidate("1", "1", leaving=True)],
          "all workers are being drained (1). It starts when one joins: vgd worker"),
     ],
 )  # fmt: skip
@@ -97,14 +97,14 @@ amounts = st.dictionaries(st.sampled_from(["GPU", "RAM"]), st.integers(0, 3), ma
 names = st.sampled_from([f"p{n}/{i}" for n in range(4) for i in range(3)])
 asked = st.lists(
     st.builds(
-        lambda id, *rest: Ask(id, id.partition("/")[0], *rest),
+        lambda id, *rest: Requirements(id, id.partition("/")[0], *rest),
         names, labels, amounts, st.just("") | names, st.sampled_from(["", "", "p0", "p3"]),
         st.frozensets(MODULES, max_size=1),
     ),
     unique_by=lambda ask: ask.id,
 )  # fmt: skip
 seated = st.lists(
-    st.builds(lambda id, *rest: Seat(id, id, *rest), st.sampled_from("abcd"), labels, amounts,
+    st.builds(lambda id, *rest: Candidate(id, id, *rest), st.sampled_from("abcd"), labels, amounts,
               st.integers(0, 3), st.frozensets(MODULES), st.booleans()),
     unique_by=lambda seat: seat.id,
 )  # fmt: skip

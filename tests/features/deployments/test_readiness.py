@@ -8,7 +8,7 @@ import pytest_asyncio
 from patience import PATIENCE_S
 from waiting import until
 
-from vgd_kernel.features.deployments.planner import REPLICA_LABEL, Ask, Seat, plan
+from vgd_kernel.features.deployments.planner import REPLICA_LABEL, Candidate, Requirements, plan
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.readiness import Readiness, drain
@@ -87,8 +87,10 @@ async def test_a_drain_waits_for_open_requests_until_its_timeout(host, method, i
 
 def test_a_pinned_worker_takes_only_its_own_replica_of_the_main_part():
     labels = {"flow": "a"}
-    asks = [Ask(id, "a/main", labels) for id in ("a", "a#1", "a#2")] + [Ask("a/b", "a/b", labels)]
-    seats = [Seat(n, n, {**labels, REPLICA_LABEL: n}) for n in "12"]
+    asks = [Requirements(id, "a/main", labels) for id in ("a", "a#1", "a#2")] + [
+        Requirements("a/b", "a/b", labels)
+    ]
+    seats = [Candidate(n, n, {**labels, REPLICA_LABEL: n}) for n in "12"]
     result = plan(asks, seats, {})
     assert result.places == {"a#1": "1", "a#2": "2", "a/b": "1"}
     assert "vgd-replica=0" in result.waiting["a"]

@@ -15,7 +15,7 @@ from vgd_kernel.engine import RunOptions
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.control import orders
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.deployments.states import StateBook, to_rows
+from vgd_kernel.features.deployments.states import StateWriter, to_rows
 from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.state import StateTable
@@ -137,7 +137,7 @@ async def test_of_a_whole_state_in_parts_nothing_is_deleted_before_the_last(tmp_
         "f", flow=[], placement=Placement(), environment={}, owner="", now=1.0
     )
     store[CopyTable].place(PlacedCopy("f", "f", 1, ""))
-    book = StateBook(store[StateTable])
+    book = StateWriter(store[StateTable])
     writing = asyncio.ensure_future(book.run())
 
     async def push(epoch, version, keys, **marks):

@@ -8,12 +8,12 @@ import pytest
 from patience import PATIENCE_S
 from ports import closed_port
 
-from vgd_kernel.features.deployments.joining import Door, join
+from vgd_kernel.features.deployments.joining import EnrollmentEndpoint, join
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.worker import autonomy
-from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.home import DataDirectory
 from vgd_kernel.features.deployments.worker.order import Order
-from vgd_kernel.features.deployments.worker.returning import knock
+from vgd_kernel.features.deployments.worker.returning import request_renewal
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.errors import PeerError, PlatformError
@@ -48,7 +48,7 @@ class Site:
 
     @contextlib.asynccontextmanager
     async def door(self, *workers, authority=None):
-        door = Door(authority or self.authority, self.server, lambda: self.scheduler)
+        door = EnrollmentEndpoint(authority or self.authority, self.server, lambda: self.scheduler)
         async with door.open("127.0.0.1", 0) as port:
             for worker in workers:
                 worker.note_doors([f"127.0.0.1:{port}"])
@@ -65,10 +65,10 @@ async def test_after_30_days_any_server_that_answers_renews_the_certificate(site
     assert "expired" in worker.problem
     async with site.door(worker):
         worker.note_doors([f"127.0.0.1:{closed_port()}"])  # one that is down is asked first
-        assert (await knock(worker)).scheduler == site.scheduler
+        assert (await request_renewal(worker)).scheduler == site.scheduler
         assert site.server.check(worker.certificate).name == "edge"
         serial = worker.peer.serial
-        await knock(worker)
+        await request_renewal(worker)
     assert worker.peer.serial == serial, "a young one is left as it is"
 
 
@@ -77,14 +77,14 @@ async def test_an_answer_that_was_lost_does_not_lock_the_worker_out(site):
     site.at(-20 * DAY_S).renew_absent(to_pem(worker.certificate), worker.request())
     site.worker(0, "another", "another")
     async with site.door(worker):
-        await knock(worker)
+        await request_renewal(worker)
     assert not worker.problem
 
 
 async def test_after_the_grace_a_person_is_needed(site):
     worker = site.worker(away_days=98)
     async with site.door(worker):
-        assert "more than 90 days ago. Run `vgd ca token" in (await knock(worker)).problem
+        assert "more than 90 days ago. Run `vgd ca token" in (await request_renewal(worker)).problem
 
 
 async def test_a_device_that_was_replaced_under_its_name_is_not_renewed(site):
@@ -93,7 +93,7 @@ async def test_a_device_that_was_replaced_under_its_name_is_not_renewed(site):
     site.worker(away_days=0, folder="new")
     site.authority.issue("other", "client", site.folder / "other")
     async with site.door(old):
-        assert "now belongs to another key" in (await knock(old)).problem
+        assert "now belongs to another key" in (await request_renewal(old)).problem
 
 
 async def test_a_certificate_without_its_key_or_of_another_role_is_not_renewed(site):
@@ -104,10 +104,10 @@ async def test_a_certificate_without_its_key_or_of_another_role_is_not_renewed(s
 
 
 async def test_a_worker_that_was_revoked_while_away_ends_and_forgets_its_flows(site, monkeypatch):
-    monkeypatch.setattr(autonomy, "KNOCK_S", (0.01, 0.01))
+    monkeypatch.setattr(autonomy, "BACKOFF_S", (0.01, 0.01))
     worker = site.worker(away_days=30)
     assert site.authority.revoke("edge") == 1
-    with contextlib.closing(Home.open(site.folder / "home", site.folder / "key")) as home:
+    with contextlib.closing(DataDirectory.open(site.folder / "home", site.folder / "key")) as home:
         await home.flow("f").begin({})
         await home.flow("f").save(Order("f", 1, 1, [], {}, when_alone="here"))
         options = WorkerOptions(site.scheduler, identity=worker, home=home)

@@ -2,8 +2,8 @@
 
 from vgd_kernel.features.deployments.control.scaling import (
     CALM_S,
+    OVERLOAD_S,
     PAUSE_S,
-    PRESSED_S,
     Empty,
     End,
     Grow,
@@ -23,16 +23,16 @@ def steps(scaler, readings, *times):
 
 def test_a_worker_that_is_pressed_for_long_is_relieved_by_one_that_is_started_for_it():
     scaler, pressed = Scaler(1, 2), worker("1", 1.0, f=5000, g=10)
-    assert steps(scaler, [pressed], 0, 1, PRESSED_S) == [None, None, Grow()]
+    assert steps(scaler, [pressed], 0, 1, OVERLOAD_S) == [None, None, Grow()]
     both = [pressed, worker("2")]
-    assert steps(scaler, both, PRESSED_S + 1, PRESSED_S + PAUSE_S) == [None, Relieve("f")]
+    assert steps(scaler, both, OVERLOAD_S + 1, OVERLOAD_S + PAUSE_S) == [None, Relieve("f")]
 
 
 def test_a_late_answer_is_a_sign_too_but_a_burst_is_none():
     scaler, late = Scaler(1, 2), worker("1", 1.0, 0.5, f=0, g=0)
     assert steps(scaler, [late], 0, 2) == [None, None]
     assert steps(scaler, [worker("1", f=0, g=0)], 2.5) == [None]
-    assert steps(scaler, [late], 4, 6, 4 + PRESSED_S) == [None, None, Grow()]
+    assert steps(scaler, [late], 4, 6, 4 + OVERLOAD_S) == [None, None, Grow()]
 
 
 def test_no_more_than_the_most_are_started_and_a_copy_alone_is_left_where_it_is():

@@ -12,7 +12,7 @@ from ports import closed_port
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.deployments.pulse import listen_to_pulse
+from vgd_kernel.features.deployments.pulse import watch_heartbeat
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.errors import PlatformError, WorkerLostError
@@ -96,7 +96,7 @@ async def test_a_frozen_worker_is_noticed_in_time_by_tls(authority, tmp_path):
     async with await asyncio.start_server(accept, "127.0.0.1", 0, ssl=context) as listener:
         port = listener.sockets[0].getsockname()[1]
         async with asyncio.timeout(30):
-            reason = await listen_to_pulse(
+            reason = await watch_heartbeat(
                 "127.0.0.1", port, silent_after_s=0.5, context=server.client_context("worker")
             )
         assert reason == "no heartbeat for 0.5 s"

@@ -6,7 +6,7 @@ import pytest
 
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.features.deployments import states
-from vgd_kernel.features.deployments.states import HostedState, StateBook, from_rows, to_rows
+from vgd_kernel.features.deployments.states import HostedState, StateWriter, from_rows, to_rows
 from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.state import StateTable
@@ -105,7 +105,7 @@ async def test_much_goes_in_several_frames(monkeypatch):
 
 
 async def test_what_a_worker_pushes_is_there_for_the_next_one(store):
-    book = StateBook(store[StateTable])
+    book = StateWriter(store[StateTable])
     writing = asyncio.ensure_future(book.run())
     assert await book.begin("f", 1) == {}
     frame = {"version": 1, "whole": False, "values": to_rows({("memory", "t", "x"): b"\x01"})}

@@ -6,7 +6,7 @@ import pytest
 from placing import Bench, card, part
 
 from vgd_kernel.features.deployments.control.machine_events import Joined, Lost, Started
-from vgd_kernel.features.deployments.control.wiring import unled, wiring_of
+from vgd_kernel.features.deployments.control.wiring import wiring_of, without_peers
 from vgd_kernel.features.deployments.wires import TO_ALL
 from vgd_kernel.model.partitions import Crossing
 
@@ -41,7 +41,7 @@ def test_the_sender_knows_each_copy_and_the_receivers_know_the_sender():
         found = told(bench, id)
         assert (found["out"], found["senders"]) == ([], {"key-a": "a"})
         assert found["in"][0]["id"] == "c"
-    assert unled(told(bench, "f"))["out"][0]["peers"] == []
+    assert without_peers(told(bench, "f"))["out"][0]["peers"] == []
 
 
 def test_what_answers_connections_comes_to_every_copy():

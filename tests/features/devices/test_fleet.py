@@ -14,7 +14,7 @@ from servers import run_platform, settings_of
 from waiting import until
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
-from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.home import DataDirectory
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.features.devices import clones
@@ -51,7 +51,7 @@ class Fleet:
         if not folder.exists():
             self.authority.issue(disk, "worker", folder / "identity")
         identity = Identity(folder.with_name(identity_of or disk) / "identity")
-        home = Home.open(folder / identity.name, folder / "key")
+        home = DataDirectory.open(folder / identity.name, folder / "key")
         options = WorkerOptions(
             self.service.cluster.scheduler, identity=identity, home=home, dial_out="on",
             labels={"role": "meter"},

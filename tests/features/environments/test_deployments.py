@@ -11,7 +11,7 @@ from deployment_site import DeploymentSite
 from waiting import until
 from wheels import wheel
 
-from vgd_kernel.features.deployments.bundling import Bundling
+from vgd_kernel.features.deployments.bundling import BundleManager
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.worker.worker import host_flows
@@ -99,7 +99,7 @@ async def site(tmp_path, monkeypatch):
         wheel(site.index, "gauge", version)
     await site.start()
     cache = Cache(tmp_path / "server", EnvironmentSettings(package_index=str(site.index)))
-    site.service.controller.bundling = Bundling(site.store, cache)
+    site.service.controller.bundling = BundleManager(site.store, cache)
     await site.add_worker("one")
     yield site
     await site.stop()

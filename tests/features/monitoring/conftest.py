@@ -8,7 +8,7 @@ from ports import closed_port
 from servers import run_platform
 
 from vgd_kernel.features.deployments.worker.worker import host_flows
-from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions, settled
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions, resolve_options
 from vgd_kernel.model.registry import installed
 
 
@@ -46,7 +46,7 @@ async def platform(tmp_path):
                 scratch=tmp_path,
             )
             hosting = host_flows(
-                settled(options), installed(), {}, {}, on_shutdown=list, on_scheduler=str
+                resolve_options(options), installed(), {}, {}, on_shutdown=list, on_scheduler=str
             )
             cards.append((await stack.enter_async_context(hosting)).card)
         async with run_platform(

@@ -14,12 +14,12 @@ from pathlib import Path
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.system.files import write_private
 
-LOOK_EVERY_S = 0.02
+POLL_S = 0.02
 
 logger = logging.getLogger(__name__)
 
 
-def leave_card(folder: Path, card: WorkerCard) -> None:
+def write_card(folder: Path, card: WorkerCard) -> None:
     """Write this process's card file. If that fails, the server still finds the worker via Dask."""
     try:
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
@@ -30,12 +30,12 @@ def leave_card(folder: Path, card: WorkerCard) -> None:
 
 async def await_card(folder: Path, name: str, pid: int) -> WorkerCard:
     """Wait for a process's card file, then read and delete it."""
-    while (card := await asyncio.to_thread(_take, _file(folder, name), pid)) is None:  # noqa: ASYNC110 - there is no event to wait for
-        await asyncio.sleep(LOOK_EVERY_S)
+    while (card := await asyncio.to_thread(_read_card, _file(folder, name), pid)) is None:  # noqa: ASYNC110 - there is no event to wait for
+        await asyncio.sleep(POLL_S)
     return card
 
 
-def _take(file: Path, pid: int) -> WorkerCard | None:
+def _read_card(file: Path, pid: int) -> WorkerCard | None:
     with contextlib.suppress(OSError, ValueError):  # not there yet, or damaged
         card = WorkerCard.from_text(file.read_text("utf-8"))
         if card.pid == pid:

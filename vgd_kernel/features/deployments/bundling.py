@@ -27,7 +27,7 @@ from vgd_kernel.services.cluster.card import ENVIRONMENTS
 from vgd_kernel.services.store import Store
 
 
-class Bundling:
+class BundleManager:
     """Moves bundles between the store, the cache and workers. The methods raise `PackageError`."""
 
     def __init__(self, store: Store, cache: Cache) -> None:

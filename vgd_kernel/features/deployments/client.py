@@ -160,8 +160,8 @@ class DeploymentCalls(BaseClient):
             FlowError: The access to revoke was never granted.
         """
         grants = self.sandbox(name, job=job)["grants"]
-        for kind, given in (("read", read), ("write", write), ("hosts", hosts), ("nodes", nodes)):
-            rules = [str(given)] if isinstance(given, str | Path) else list(map(str, given))
+        for kind, values in (("read", read), ("write", write), ("hosts", hosts), ("nodes", nodes)):
+            rules = [str(values)] if isinstance(values, str | Path) else list(map(str, values))
             if revoke and (missing := [rule for rule in rules if rule not in grants[kind]]):
                 granted = ", ".join(grants[kind]) or "none"
                 raise FlowError(
@@ -235,18 +235,21 @@ class DeploymentCalls(BaseClient):
         deadline = time.monotonic() + timeout_s
         after, is_extended = 0, timeout_s <= 0
         while True:
-            found = self.deployment(name)
-            runs = found["state"] == "running"
+            deployment = self.deployment(name)
+            runs = deployment["state"] == "running"
             if runs and not is_extended:
                 deadline, is_extended = max(deadline, time.monotonic() + SOURCES_S), True
-            building = build_progress(shown(found).get("reason", ""))
+            building = build_progress(shown(deployment).get("reason", ""))
             if timeout_s > 0 and building:
                 deadline = max(deadline, time.monotonic() + SOURCES_S)
                 note(building)
             left_s = deadline - time.monotonic()
             # during a build, the state is still that of the previous revision
-            if not (building or shown(found)["state"] in ("starting", "waiting")) or left_s <= 0:
-                return found
+            if (
+                not (building or shown(deployment)["state"] in ("starting", "waiting"))
+                or left_s <= 0
+            ):
+                return deployment
             # every state change is logged, but a source becoming ready is not
             after = self.logs(name, after=after, wait_s=min(0.1 if runs else 1.0, left_s))["next"]
 
@@ -333,9 +336,9 @@ class DeploymentCalls(BaseClient):
         deadline = time.monotonic() + wait_s
         while True:
             part_s = min(POLL_S, max(0.0, deadline - time.monotonic()))
-            found = self._call("GET", path, params={**query, "wait_s": part_s}, wait_s=part_s)
-            if found[key] or part_s == 0.0:
-                return found
+            page = self._call("GET", path, params={**query, "wait_s": part_s}, wait_s=part_s)
+            if page[key] or part_s == 0.0:
+                return page
 
     # -- rollouts, history and stages ------------------------------------------------------------
 

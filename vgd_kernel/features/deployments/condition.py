@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.features.deployments.copies import Copy, Item
+from vgd_kernel.features.deployments.copies import Copy, ReplicaSet
 from vgd_kernel.model.faults import Fault, failures, summarize
 
 Json = dict[str, Any]
@@ -21,7 +21,7 @@ def condition_of(
     state: str,
     reason: str,
     copies: Sequence[Copy],
-    item: Item | None = None,
+    item: ReplicaSet | None = None,
     others: Iterable[Fault] = (),
     busy: Mapping[str, str] | None = None,
 ) -> Json:

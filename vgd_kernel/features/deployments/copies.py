@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from vgd_kernel.features.deployments.planner import Ask
+from vgd_kernel.features.deployments.planner import Requirements
 from vgd_kernel.features.deployments.shifting import is_canary_partition
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.homes import MAIN
@@ -186,7 +186,7 @@ class Device:
 
 
 @dataclass(slots=True)
-class Item:
+class ReplicaSet:
     """The placement state of one deployment.
 
     Attributes:
@@ -246,25 +246,25 @@ class Item:
 
     def take(self, parts: Sequence[Part]) -> list[Copy]:
         """Set the partitions; return the replicas that are no longer wanted."""
-        wanted = {}
+        planned = {}
         for part in parts:
             for replica in range(0 if part.placement.each else part.placement.replicas):
                 id = copy_id(self.name, part.name, replica)
-                copy = wanted[id] = self.copies.get(id) or Copy(id, self.first_epoch)
+                copy = planned[id] = self.copies.get(id) or Copy(id, self.first_epoch)
                 if copy.part is None:  # assume that a surviving run matches the store
                     copy.is_shifted = part.is_shifted
                 elif copy.part.placement.names_a_worker and not part.placement.names_a_worker:
                     copy.last_machine = ""  # it was there only because it asked to be
                 copy.part, copy.replica = part, replica
-        left = [copy for copy in self.planned if copy.id not in wanted]
-        for copy in left:
+        removed = [copy for copy in self.planned if copy.id not in planned]
+        for copy in removed:
             copy.part, copy.last_machine = None, ""
-        self.copies = wanted | {id: c for id, c in self.copies.items() if id not in wanted}
-        self.planned = list(wanted.values())
+        self.copies = planned | {id: c for id, c in self.copies.items() if id not in planned}
+        self.planned = list(planned.values())
         self.group_parts = tuple(part for part in parts if part.placement.each)
         for device in self.devices.values():
             self.match(device)
-        return left
+        return removed
 
     def wanted(self) -> Iterator[Copy]:
         """Yield the replicas of its current partitions."""
@@ -295,8 +295,8 @@ class Item:
         copies = list(self.planned)
         for part in self.group_parts:
             instances = [copy for copy in self.wanted() if copy.part is part]
-            nobody = Copy(self.name, 0, phase="waiting" if self.is_wanted else "stopped")
-            copies += [copy for copy in instances if copy.is_placed] or instances or [nobody]
+            placeholder = Copy(self.name, 0, phase="waiting" if self.is_wanted else "stopped")
+            copies += [copy for copy in instances if copy.is_placed] or instances or [placeholder]
         return min(copies, key=lambda copy: _WORST_FIRST.index(copy.phase))
 
     @property
@@ -310,7 +310,7 @@ class Item:
         copies = (copy for copy in (self.worst(), *self.planned) if not copy.device)
         return next((self.about(copy, copy.reason) for copy in copies if copy.reason), "")
 
-    def asks(self) -> Iterator[Ask]:
+    def asks(self) -> Iterator[Requirements]:
         """Yield the planner requests of the replicas that should be running now."""
         replicas = {c.part.name: c.part.placement.replicas for c in self.planned if c.part}
         for copy in self.planned:
@@ -324,7 +324,7 @@ class Item:
             )
             apart = f"{self.name}/{placement.apart}" if placement.apart else ""
             partition = f"{self.name}/{copy.part.name}"
-            yield Ask(
+            yield Requirements(
                 copy.id, partition, placement.labels, placement.resources, near, apart,
                 copy.part.modules, last_machine=copy.last_machine,
             )  # fmt: skip

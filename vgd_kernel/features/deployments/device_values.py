@@ -71,10 +71,10 @@ class DeviceValues:
         Raises:
             FlowError: A variable is missing.
         """
-        lacking = sorted(self.variables - environment.keys())
-        text = json.dumps(flow, ensure_ascii=False) if lacking else ""
+        missing = sorted(self.variables - environment.keys())
+        text = json.dumps(flow, ensure_ascii=False) if missing else ""
         if used := [
-            name for name in lacking if re.search(rf"(?<!\w){re.escape(name)}(?!\w)", text)
+            name for name in missing if re.search(rf"(?<!\w){re.escape(name)}(?!\w)", text)
         ]:
             raise FlowError(
                 f"The device has no value for {', '.join(used)}. Set it with `vgd group set "

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Literal
 
-from vgd_kernel.features.deployments.copies import Copy, Device, Item
+from vgd_kernel.features.deployments.copies import Copy, Device, ReplicaSet
 from vgd_kernel.model.faults import failures, summarize
 from vgd_kernel.services.cluster.card import describe_labels
 
@@ -36,12 +36,12 @@ def device_state(device: Device) -> tuple[State, str]:
     return min(map(instance_state, device.wanted()), key=lambda each: _WORST_FIRST.index(each[0]))
 
 
-def members(item: Item) -> dict[str, Device]:
+def members(item: ReplicaSet) -> dict[str, Device]:
     """Return the devices that are in a group of a deployment now, by name."""
     return {name: device for name, device in sorted(item.devices.items()) if device.wanted()}
 
 
-def group_status(item: Item) -> tuple[dict[str, Any], str]:
+def group_status(item: ReplicaSet) -> tuple[dict[str, Any], str]:
     """Return the device counts as JSON, and a summary of the problems, if any."""
     devices = members(item)
     states = {name: device_state(device) for name, device in devices.items()}
@@ -73,10 +73,12 @@ def group_status(item: Item) -> tuple[dict[str, Any], str]:
     return counts, "; ".join(clauses)
 
 
-def listed(names: Sequence[str], most: int = NAMED_DEVICES) -> str:
+def listed(names: Sequence[str], limit: int = NAMED_DEVICES) -> str:
     """Return the first few names, and how many more there are.
 
     >>> listed("abcde")
     'a, b, c and 2 more'
     """
-    return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "")
+    return ", ".join(names[:limit]) + (
+        f" and {len(names) - limit} more" if len(names) > limit else ""
+    )

@@ -50,10 +50,10 @@ from vgd_kernel.system.tasks import awake_timeout
 LIMIT_S = 10.0
 """Time for a machine's first attempt; it doubles with each retry."""
 
-LONGEST_ATTEMPT_S = 60.0
+MAX_ATTEMPT_S = 60.0
 """The maximum of that timeout, and how long a server waits for a request."""
 
-PATIENCE_S = 180.0
+JOIN_TIMEOUT_S = 180.0
 """How long a machine keeps trying to join."""
 
 SCHEDULER = "scheduler"
@@ -68,7 +68,7 @@ class _TemporaryError(PeerError):
     """The server has not refused, so another attempt may succeed."""
 
 
-class Door:
+class EnrollmentEndpoint:
     """The server's enrollment endpoint, which exchanges join tokens for certificates."""
 
     def __init__(
@@ -98,7 +98,7 @@ class Door:
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         channel = Channel(reader, writer)
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(LONGEST_ATTEMPT_S):
+            async with asyncio.timeout(MAX_ATTEMPT_S):
                 channel.write({"authority": to_pem(self._authority.certificate).decode()})
                 request = await channel.read()
                 if request is not None:
@@ -131,11 +131,11 @@ class Door:
         }
 
     def _certify(self, request: dict[str, Any]) -> bytes:
-        asked = str(request.get("request", "")).encode()
+        csr = str(request.get("request", "")).encode()
         if "renew" in request:
-            return self._authority.renew_absent(str(request["renew"]).encode(), asked)
+            return self._authority.renew_absent(str(request["renew"]).encode(), csr)
         secret = base64.b64decode(str(request.get("secret", "")))
-        return self._authority.redeem(secret, asked, str(request.get("name", "")))
+        return self._authority.redeem(secret, csr, str(request.get("name", "")))
 
 
 async def join(
@@ -146,7 +146,7 @@ async def join(
     host: str = "",
     proxy: Proxy | None = None,
     name: str = "",
-    patience_s: float = PATIENCE_S,
+    patience_s: float = JOIN_TIMEOUT_S,
 ) -> Identity:
     """Enroll this machine, and write its identity and the scheduler's address to a folder.
 
@@ -167,14 +167,14 @@ async def join(
         PlatformError: The folder holds the identity of a server, or cannot be written.
     """
     token, _, address = invitation.partition("@")
-    is_sought = "@" not in invitation and mesh is not None and mesh.mdns
+    uses_mdns = "@" not in invitation and mesh is not None and mesh.mdns
     try:
         data = base64.urlsafe_b64decode(token)
         secret, fingerprint = data[:SECRET_BYTES], data[SECRET_BYTES:]
-        is_whole = len(fingerprint) == SHA256.digest_size and (is_sought or is_address(address))
+        is_valid = len(fingerprint) == SHA256.digest_size and (uses_mdns or is_address(address))
     except ValueError:
-        is_whole = False
-    if not is_whole:
+        is_valid = False
+    if not is_valid:
         raise PeerError(
             f"Invalid join token {invitation!r}. Use TOKEN@HOST:PORT, as printed by `vgd ca token`."
         )
@@ -182,21 +182,23 @@ async def join(
     # named after the hardware, so that clones of a disk with an unfinished join share no key
     pending = folder / f"pending-{fingerprint_of(folder / digest.decode())}.pem"
     if (folder / KEY).exists() and not pending.exists():
-        found = Identity(folder)
-        if found.role == "server":
+        identity = Identity(folder)
+        if identity.role == "server":
             raise PlatformError(
-                f"{folder} already contains the identity of the {found.peer}. Set VGD_IDENTITY to "
+                f"{folder} already contains the identity of the {identity.peer}. Set VGD_IDENTITY to "
                 "another folder."
             )
         is_same = (folder / JOINED_BY).exists() and (folder / JOINED_BY).read_bytes() == digest
-        if found.authority.fingerprint(SHA256()) == fingerprint and (is_same or not found.problem):
-            found.note_doors([address])
-            return found
-    if mesh is not None and is_sought:
-        address = await _find_door(fingerprint, host or own_address(mesh))
+        if identity.authority.fingerprint(SHA256()) == fingerprint and (
+            is_same or not identity.problem
+        ):
+            identity.note_doors([address])
+            return identity
+    if mesh is not None and uses_mdns:
+        address = await _discover_endpoint(fingerprint, host or own_address(mesh))
 
     async def attempt() -> None:
-        root = await _ask_authority(address, proxy, fingerprint)
+        root = await _fetch_authority(address, proxy, fingerprint)
         with _writing(folder):
             key = _pending_key(pending)
         request = {
@@ -204,7 +206,7 @@ async def join(
             "request": to_pem(make_request(key)).decode(),
             "name": name,
         }
-        answer = await _show(address, proxy, root, request)
+        answer = await _send_secret(address, proxy, root, request)
         with _writing(folder):
             keep_identity(
                 folder,
@@ -228,7 +230,7 @@ async def _keep_trying(
     deadline_s, failures = time.monotonic() + patience_s, 0
     while True:
         try:
-            async with awake_timeout(backoff_s(failures, LIMIT_S, LONGEST_ATTEMPT_S)):
+            async with awake_timeout(backoff_s(failures, LIMIT_S, MAX_ATTEMPT_S)):
                 return await attempt()
         except _TemporaryError as error:
             problem = f"Cannot join a server at {address}: {str(error).rstrip('.')}."
@@ -276,21 +278,23 @@ def _writing(folder: Path) -> Iterator[None]:
         ) from None
 
 
-async def _find_door(fingerprint: bytes, host: str) -> str:
+async def _discover_endpoint(fingerprint: bytes, host: str) -> str:
     """Return the address of an authority's enrollment endpoint, discovered by mDNS."""
-    doors, cause = [], "No server for this token was found on this network"
+    addresses, cause = [], "No server for this token was found on this network"
     try:
         from vgd_kernel.services.mesh.mdns import find_join_ports
 
-        doors = await find_join_ports(fingerprint, host)
+        addresses = await find_join_ports(fingerprint, host)
     except (ModuleNotFoundError, OSError) as error:
         cause = f"mDNS is unavailable ({error})"
-    if not doors:
+    if not addresses:
         raise PeerError(f"{cause}. Use TOKEN@HOST:PORT, as printed by `vgd ca token`.")
-    return doors[0]
+    return addresses[0]
 
 
-async def _ask_authority(address: str, proxy: Proxy | None, fingerprint: bytes) -> x509.Certificate:
+async def _fetch_authority(
+    address: str, proxy: Proxy | None, fingerprint: bytes
+) -> x509.Certificate:
     """Return the authority's certificate when it is the one that the token names."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
@@ -299,28 +303,28 @@ async def _ask_authority(address: str, proxy: Proxy | None, fingerprint: bytes) 
         hello = await channel.read()
     if hello is None:
         raise _TemporaryError("the server closed the connection")
-    found = None
+    certificate = None
     with contextlib.suppress(ValueError, TypeError, KeyError):
-        found = x509.load_pem_x509_certificate(hello["authority"].encode())
-    if found is None or found.fingerprint(SHA256()) != fingerprint:
+        certificate = x509.load_pem_x509_certificate(hello["authority"].encode())
+    if certificate is None or certificate.fingerprint(SHA256()) != fingerprint:
         raise PeerError(
             f"{address} is not the server that issued the token, so nothing was sent to it. "
             "Check the address: the connection may have been intercepted."
         )
-    return found
+    return certificate
 
 
-async def _show(
+async def _send_secret(
     address: str, proxy: Proxy | None, root: x509.Certificate, request: dict[str, str]
 ) -> dict[str, Any]:
     """Send the secret to a server that the authority has certified; return its response."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.load_verify_locations(cadata=to_pem(root).decode())
-    return await ask_door(address, proxy, context, request)
+    return await ask_endpoint(address, proxy, context, request)
 
 
-async def ask_door(
+async def ask_endpoint(
     address: str, proxy: Proxy | None, context: ssl.SSLContext, request: dict[str, Any]
 ) -> dict[str, Any]:
     """Send a request to an enrollment endpoint, verified by ``context``; return the response.

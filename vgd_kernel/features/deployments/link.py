@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.errors import WorkerBusyError, WorkerRefusedError
-from vgd_kernel.features.deployments.pulse import is_running, listen_to_pulse
+from vgd_kernel.features.deployments.pulse import is_running, watch_heartbeat
 from vgd_kernel.features.deployments.uplink.pace import METERED, PACES
 from vgd_kernel.model import errors
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
@@ -25,14 +25,14 @@ from vgd_kernel.system.rpc import PendingRequests
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.uplinks import Device
+    from vgd_kernel.features.deployments.control.uplinks import DialedDevice
     from vgd_kernel.services.security.identity import Identity
     from vgd_kernel.services.security.names import Peer
 
 CONNECT_LIMIT_S = 2.0
 """Time for a worker to accept a connection and send its card."""
 
-LONGEST_CONNECT_S = 15.0
+MAX_CONNECT_S = 15.0
 """The maximum connect timeout: after an outage, a worker waits for the next attempt."""
 
 REQUEST_LIMIT_S = 30.0
@@ -101,15 +101,15 @@ class Link:
         self.is_busy = self.is_stuck = self.has_shut_down = False
         self._immediate: set[int] = set()  # the unanswered ones
         self._frames = 0
-        self._pulse_s = -math.inf
+        self._heartbeat_s = -math.inf
         self._context = context
         self._channel = channel
         self._pending = PendingRequests()
         self.is_lost = False
-        self.device: Device | None = None
+        self.device: DialedDevice | None = None
         self._attentive_until_s = time.monotonic() + ATTENTIVE_S
         self._ordered = asyncio.Event()
-        self._asked = asyncio.Event()  # there is an immediate request
+        self._has_immediate = asyncio.Event()  # there is an immediate request
         self._reports: dict[str, asyncio.Future[Any]] = {}
         self._turns: dict[str, float] = {}  # when each periodic request is due
 
@@ -132,7 +132,7 @@ class Link:
         """
         _check_protocol(card)
         context, peer, curve_key = _context_for(card, identity), None, b""
-        limit_s = max(CONNECT_LIMIT_S, min(patience_s, LONGEST_CONNECT_S))
+        limit_s = max(CONNECT_LIMIT_S, min(patience_s, MAX_CONNECT_S))
         try:
             async with asyncio.timeout(limit_s):
                 reader, writer = await asyncio.open_connection(card.host, card.port, ssl=context)
@@ -158,17 +158,17 @@ class Link:
                 f"{card.address} closed the connection. Worker {card.name} has probably exited, "
                 "and another program is using its port. Otherwise, check the worker's log."
             )
-        found = WorkerCard.from_json(hello["card"])
-        if curve_key not in (b"", found.wires_key.encode()):
+        announced = WorkerCard.from_json(hello["card"])
+        if curve_key not in (b"", announced.wires_key.encode()):
             await channel.drop()
             raise WorkerRefusedError(
                 f"The message key of worker {card.name} does not match its certificate. {JOIN}"
             )
-        link = cls(channel, found, hello["hosted"], context=context, peer=peer)
+        link = cls(channel, announced, hello["hosted"], context=context, peer=peer)
         return link._take_hello(hello)
 
     @classmethod
-    async def over(cls, device: Device | None) -> Self:
+    async def over(cls, device: DialedDevice | None) -> Self:
         """Open a link over the connection of a device; it raises what `connect` raises."""
         if device is None:
             raise WorkerLostError("The worker has not dialed in.")
@@ -176,7 +176,7 @@ class Link:
         _check_protocol(card)
         try:
             channel = Channel(*device.open())
-            async with awake_timeout(LONGEST_CONNECT_S):
+            async with awake_timeout(MAX_CONNECT_S):
                 hello = await _greet(channel, card.token)
         except TimeoutError:
             raise WorkerBusyError(f"Worker {card.name} is busy with a long call") from None
@@ -213,17 +213,17 @@ class Link:
         """
         ends = [self._read(on_push), self._await_stuck(busy_limit_s, on_busy)]
         if self.device is not None:  # its connection has a heartbeat, and closes without one
-            self.device.multiplexer.on_ping = self._hear_pulse
+            self.device.multiplexer.on_ping = self._on_heartbeat
         else:
-            pulse = listen_to_pulse(
+            heartbeat = watch_heartbeat(
                 self.card.host,
                 self.card.pulse_port,
                 silent_after_s=silent_after_s,
                 context=self._context,
                 wires_address=self.card.wires_address,
-                on_beat=self._hear_pulse,
+                on_beat=self._on_heartbeat,
             )
-            ends.append(pulse)
+            ends.append(heartbeat)
         tasks = [asyncio.ensure_future(end) for end in ends]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
@@ -239,21 +239,21 @@ class Link:
             await cancel_and_wait(*tasks, ignore_errors=True)
             await self._channel.drop()
 
-    def _hear_pulse(self) -> None:
-        self._pulse_s = time.monotonic()
+    def _on_heartbeat(self) -> None:
+        self._heartbeat_s = time.monotonic()
 
     async def _await_stuck(self, limit_s: float, on_busy: Callable[[], None]) -> str:
         late_s = blocked_s = 0.0
         while blocked_s < limit_s:
             if not self._immediate and not self.is_busy:
                 late_s = blocked_s = 0.0
-                self._asked.clear()
-                await self._asked.wait()
+                self._has_immediate.clear()
+                await self._has_immediate.wait()
             unanswered, frames = set(self._immediate), self._frames
             await asyncio.sleep(CHECK_S)
             late_s = late_s + CHECK_S if unanswered & self._immediate else 0.0
             blocked_s = blocked_s + CHECK_S if late_s and frames == self._frames else 0.0
-            runs = self.is_busy or time.monotonic() - self._pulse_s < BUSY_AFTER_S / 2
+            runs = self.is_busy or time.monotonic() - self._heartbeat_s < BUSY_AFTER_S / 2
             if self.is_busy != (is_busy := runs and late_s >= BUSY_AFTER_S):
                 self.is_busy = is_busy
                 on_busy()
@@ -285,7 +285,7 @@ class Link:
         id = self._pending.next_number()
         if op in _IMMEDIATE:
             self._immediate.add(id)
-            self._asked.set()
+            self._has_immediate.set()
         elif op in _ORDERS:
             self.attend()
         with self._pending.expect(id) as answer:
@@ -349,11 +349,11 @@ class Link:
         if self.card.uplink != METERED:
             return await self.request(op, **fields)
         key = repr((op, fields))
-        asking = self._reports.get(key)
-        if self.take_turn(key) or asking is None:
-            asking = self._reports[key] = asyncio.ensure_future(self.request(op, **fields))
-            asking.add_done_callback(lambda it: it.cancelled() or it.exception())
-        return await asyncio.shield(asking)  # an answer that comes too late serves the next poll
+        future = self._reports.get(key)
+        if self.take_turn(key) or future is None:
+            future = self._reports[key] = asyncio.ensure_future(self.request(op, **fields))
+            future.add_done_callback(lambda it: it.cancelled() or it.exception())
+        return await asyncio.shield(future)  # an answer that comes too late serves the next poll
 
     def notify(self, op: str, **fields: Any) -> None:
         """Send a request without waiting for its response, ahead of all later ones."""
@@ -365,7 +365,7 @@ class Link:
         Raises:
             OSError: The worker does not answer.
         """
-        async with asyncio.timeout(LONGEST_CONNECT_S):
+        async with asyncio.timeout(MAX_CONNECT_S):
             if self.device is not None:
                 return await enter_tunnel(self.device.open(), self.card.token)
             return await open_tunnel(self.card.host, self.card.port, self.card.token, self._context)
@@ -431,8 +431,8 @@ async def _greet(channel: Channel, token: str) -> dict[str, Any] | None:
 
 def _rebuild(error: dict[str, Any]) -> VgdError:
     """Rebuild a worker's error, with its original class if that takes only a message."""
-    found = getattr(errors, str(error.get("kind")), None)
+    cls = getattr(errors, str(error.get("kind")), None)
     text = str(error.get("text"))
-    if isinstance(found, type) and issubclass(found, VgdError) and "__init__" not in vars(found):
-        return found(text)
+    if isinstance(cls, type) and issubclass(cls, VgdError) and "__init__" not in vars(cls):
+        return cls(text)
     return FlowError(text)

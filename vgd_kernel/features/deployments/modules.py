@@ -57,10 +57,10 @@ def _runs_on_dask(entry: Entry, registry: Registry) -> bool:
 def installed_modules() -> tuple[str, ...]:
     """Return the names of the modules that can be imported here; nothing is imported for it."""
     packages = {point.module for point in entry_points(group=GROUP)}
-    found = {name.partition(".")[0] for name in (*sys.modules, *packages)} | {OVERRIDES}
-    found.add(ENVIRONMENTS)
+    names = {name.partition(".")[0] for name in (*sys.modules, *packages)} | {OVERRIDES}
+    names.add(ENVIRONMENTS)
     for folder in sys.path:  # pkgutil leaves out namespace packages, such as langgraph
         with contextlib.suppress(OSError):
             paths = Path(folder).iterdir() if folder.endswith("-packages") else ()
-            found.update(path.name for path in paths if path.name.isidentifier())
-    return tuple(sorted(found.union(module.name for module in pkgutil.iter_modules())))
+            names.update(path.name for path in paths if path.name.isidentifier())
+    return tuple(sorted(names.union(module.name for module in pkgutil.iter_modules())))

@@ -23,13 +23,15 @@ def with_own_secrets(server: BaseClient, entries: list[Entry]) -> list[Entry]:
     if not moved:
         return entries
     store = _own_store()
-    at_hand = {entry["id"] for entry in moved} - {problem.node for problem in store.missing(moved)}
-    problems = server.check_flow(entries) if at_hand else []
-    lacking = at_hand & {
+    available = {entry["id"] for entry in moved} - {
+        problem.node for problem in store.missing(moved)
+    }
+    problems = server.check_flow(entries) if available else []
+    missing_ids = available & {
         each["node"] for each in problems if (each["code"], each["severity"]) == ("secret", "error")
     }
-    given = store.with_moved_secrets([entry for entry in moved if entry["id"] in lacking])
-    by_id = {entry["id"]: entry for entry in given}
+    resolved = store.with_moved_secrets([entry for entry in moved if entry["id"] in missing_ids])
+    by_id = {entry["id"]: entry for entry in resolved}
     return [by_id.get(entry["id"], entry) for entry in entries]
 
 

@@ -44,7 +44,7 @@ def modules_of(link: Link, packages: Iterable[str]) -> frozenset[str]:
     return modules | as_modules(packages) | ({IN_FOLDER} if link.card.embedded else set())
 
 
-class Stock:
+class NpmPackages:
     """The npm packages on a worker, and the installations in progress."""
 
     def __init__(self, guests: Callable[[], GuestTypes] = lambda: installed().guests) -> None:

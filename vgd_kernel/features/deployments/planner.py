@@ -58,7 +58,7 @@ TOLERANCE = 1e-9
 
 
 @dataclass(frozen=True, slots=True)
-class Seat:
+class Candidate:
     """A worker that replicas can be placed on.
 
     Attributes:
@@ -71,7 +71,7 @@ class Seat:
         leaving: It is being drained: it gets nothing new, and its replicas move.
         is_own: It is one of the server's embedded workers.
         is_reserved: It takes only replicas that require labels.
-        machine: An ID that survives restarts of the worker; see `Ask.last_machine`.
+        machine: An ID that survives restarts of the worker; see `Requirements.last_machine`.
     """
 
     id: str
@@ -87,7 +87,7 @@ class Seat:
 
 
 @dataclass(frozen=True, slots=True)
-class Ask:
+class Requirements:
     """The placement requirements of one replica.
 
     Attributes:
@@ -127,8 +127,8 @@ class Plan:
 
 
 def plan(
-    asks: Iterable[Ask],
-    seats: Iterable[Seat],
+    asks: Iterable[Requirements],
+    seats: Iterable[Candidate],
     present: Mapping[str, str],
     *,
     more_come: bool = False,
@@ -142,7 +142,7 @@ def plan(
         more_come: The server has embedded workers, even if none is among ``seats`` now.
     """
     bundles = sorted(_bundles(asks), key=lambda bundle: bundle.order)
-    room = _Room(seats, bundles, more_come=more_come)
+    room = _Capacity(seats, bundles, more_come=more_come)
     placed, left = {}, []
     for bundle in bundles:
         places = [present[id] for id in bundle.ids if id in present]
@@ -155,10 +155,10 @@ def plan(
             left.append(bundle)
     waiting = {}
     for bundle in left:
-        seat = room.choose(bundle)
-        if seat:
-            room.take(bundle, seat)
-            placed.update(dict.fromkeys(bundle.ids, seat))
+        worker = room.choose(bundle)
+        if worker:
+            room.take(bundle, worker)
+            placed.update(dict.fromkeys(bundle.ids, worker))
         else:
             waiting.update(dict.fromkeys(bundle.ids, room.why_not(bundle)))
     return Plan(placed, waiting)
@@ -181,7 +181,7 @@ class _Bundle:
         order: The sort key, which puts bundles with more requirements first.
     """
 
-    def __init__(self, asks: Sequence[Ask]) -> None:
+    def __init__(self, asks: Sequence[Requirements]) -> None:
         self.ids = [ask.id for ask in asks]
         main = (ask.id for ask in asks if ask.labels and "/" not in ask.id)
         self.replica = next((id.partition("#")[2] or "0" for id in main), "")
@@ -202,7 +202,7 @@ class _Bundle:
             -len(self.resources), -sum(self.resources.values()), -len(self.labels), self.ids[0]
         )  # fmt: skip
 
-    def _merge(self, asks: Sequence[Ask]) -> None:
+    def _merge(self, asks: Sequence[Requirements]) -> None:
         labels: dict[str, str] = {}
         resources: dict[str, float] = {}
         for ask in asks:
@@ -214,34 +214,34 @@ class _Bundle:
         self.labels, self.resources = labels, {k: v for k, v in resources.items() if v}
 
 
-def _bundles(asks: Iterable[Ask]) -> Iterator[_Bundle]:
+def _bundles(asks: Iterable[Requirements]) -> Iterator[_Bundle]:
     """Group the requests into bundles by their ``near`` constraints."""
-    known = {ask.id: ask for ask in asks}
+    by_id = {ask.id: ask for ask in asks}
     joined: dict[str, list[str]] = {}
-    for ask in known.values():
-        if ask.near in known and ask.near != ask.id:
-            mine, theirs = joined.get(ask.id, [ask.id]), joined.get(ask.near, [ask.near])
-            if mine is not theirs:
-                both = sorted({*mine, *theirs})
+    for ask in by_id.values():
+        if ask.near in by_id and ask.near != ask.id:
+            group, other_group = joined.get(ask.id, [ask.id]), joined.get(ask.near, [ask.near])
+            if group is not other_group:
+                both = sorted({*group, *other_group})
                 joined.update(dict.fromkeys(both, both))
-    for ask in known.values():
+    for ask in by_id.values():
         members = joined.get(ask.id, [ask.id])
         if members[0] == ask.id:
-            yield _Bundle([known[id] for id in members])
+            yield _Bundle([by_id[id] for id in members])
 
 
-class _Room:
+class _Capacity:
     """The workers' remaining capacity while a plan is built."""
 
     def __init__(
-        self, seats: Iterable[Seat], bundles: Iterable[_Bundle], *, more_come: bool
+        self, seats: Iterable[Candidate], bundles: Iterable[_Bundle], *, more_come: bool
     ) -> None:
-        in_order = sorted(seats, key=lambda seat: (seat.name, seat.id))
-        self.seats = {seat.id: seat for seat in in_order}
-        self._own = [seat for seat in in_order if seat.is_own]
+        in_order = sorted(seats, key=lambda worker: (worker.name, worker.id))
+        self.workers = {worker.id: worker for worker in in_order}
+        self._own = [worker for worker in in_order if worker.is_own]
         self._has_own = more_come or bool(self._own)
-        self._free = {seat.id: dict(seat.resources) for seat in in_order}
-        self._load = {seat.id: seat.load for seat in in_order}
+        self._free = {worker.id: dict(worker.resources) for worker in in_order}
+        self._load = {worker.id: worker.load for worker in in_order}
         self._hosts: defaultdict[str, set[str]] = defaultdict(set)  # partition to workers
         self._apart: defaultdict[str, set[str]] = defaultdict(set)  # partition to partitions
         for bundle in bundles:
@@ -256,28 +256,33 @@ class _Room:
         if bundle.labels or bundle.resources or not self._has_own:
             return False
         return not self._own or any(
-            not _lacking(bundle, seat) and self._is_apart(bundle, seat.id) for seat in self._own
+            not _missing(bundle, worker) and self._is_apart(bundle, worker.id)
+            for worker in self._own
         )
 
     def former_places(self, bundle: _Bundle) -> list[str]:
         """Return the other machines that have the files of a central bundle."""
         if not bundle.last_machines or not self._is_central(bundle):
             return []
-        seats = (seat for seat in self.seats.values() if seat.machine in bundle.last_machines)
-        return [seat.id for seat in seats if seat.id not in bundle.avoid]
+        seats = (
+            worker for worker in self.workers.values() if worker.machine in bundle.last_machines
+        )
+        return [worker.id for worker in seats if worker.id not in bundle.avoid]
 
     def fits(self, bundle: _Bundle, id: str) -> bool:
         """Return whether all rules let a bundle run on a worker."""
         return (
-            id in self.seats
+            id in self.workers
             and not bundle.conflict
-            and _suits(bundle, seat := self.seats[id])
+            and _suits(bundle, worker := self.workers[id])
             and (
-                seat.is_own or seat.machine in bundle.last_machines or not self._is_central(bundle)
+                worker.is_own
+                or worker.machine in bundle.last_machines
+                or not self._is_central(bundle)
             )
             and self._has_free(bundle, id)
             and self._is_apart(bundle, id)
-            and _takes_replica(bundle, self.seats[id])
+            and _takes_replica(bundle, self.workers[id])
         )
 
     def _has_free(self, bundle: _Bundle, id: str) -> bool:
@@ -312,28 +317,28 @@ class _Room:
         if heap is None:
             heap = self._heaps[bundle.key, is_central] = [
                 (self._load[id], rank, id)
-                for rank, (id, seat) in enumerate(self.seats.items())
-                if _suits(bundle, seat) and (seat.is_own or not is_central)
+                for rank, (id, worker) in enumerate(self.workers.items())
+                if _suits(bundle, worker) and (worker.is_own or not is_central)
             ]
             heapq.heapify(heap)
-        passed, second, found = [], "", ""
-        while heap and not found and not bundle.conflict:
+        passed, second, best = [], "", ""
+        while heap and not best and not bundle.conflict:
             load, rank, id = heapq.heappop(heap)
             if load != self._load[id]:
                 heapq.heappush(heap, (self._load[id], rank, id))
             elif self._has_free(bundle, id):
                 passed.append((load, rank, id))
-                if not _takes_replica(bundle, self.seats[id]):
+                if not _takes_replica(bundle, self.workers[id]):
                     continue
                 if id in bundle.avoid or not self._is_apart(bundle, id):
                     continue
                 if any(id in self._hosts[own] for own in bundle.partitions):
                     second = second or id
                 else:
-                    found = id
+                    best = id
         for item in passed:
             heapq.heappush(heap, item)
-        return found or second
+        return best or second
 
     def why_not(self, bundle: _Bundle) -> str:
         """Explain why a bundle could not be placed."""
@@ -343,30 +348,32 @@ class _Room:
                 "Change the placement of one of them."
             )
         is_central = self._is_central(bundle)
-        if self._has_own and not (self._own if is_central else self.seats):
+        if self._has_own and not (self._own if is_central else self.workers):
             return WORKERS_START
-        if not self.seats:
+        if not self.workers:
             return "no workers are available. It starts when one joins: vgd worker"
-        suiting = [seat for seat in self.seats.values() if _suits(bundle, seat)]
+        suiting = [worker for worker in self.workers.values() if _suits(bundle, worker)]
         if not suiting:
             return self._no_modules(bundle) or self._no_labels(bundle)
-        if is_central and not any(seat.is_own for seat in suiting):
+        if is_central and not any(worker.is_own for worker in suiting):
             return (
                 f"the server's workers are being drained ({_names(self._own)}). To run it on "
                 "another machine, require one of that machine's labels"
             )
-        if not any(_takes_replica(bundle, seat) for seat in suiting):
+        if not any(_takes_replica(bundle, worker) for worker in suiting):
             return f"it starts when its own worker ({REPLICA_LABEL}={bundle.replica}) joins"
-        free = [seat for seat in suiting if self._has_free(bundle, seat.id)]
+        free = [worker for worker in suiting if self._has_free(bundle, worker.id)]
         options = _options("label", bundle.labels) + _options("resources", bundle.resources)
         if not free:
-            wanted = ", ".join(f"{amount:g} {key}" for key, amount in bundle.resources.items())
-            there = "; ".join(self._free_on(seat, bundle) for seat in suiting[:NAMED_WORKERS])
+            amounts = ", ".join(f"{amount:g} {key}" for key, amount in bundle.resources.items())
+            available = "; ".join(
+                self._free_on(worker, bundle) for worker in suiting[:NAMED_WORKERS]
+            )
             return (
-                f"no worker has {wanted} free: {there}. It starts when resources are freed or "
+                f"no worker has {amounts} free: {available}. It starts when resources are freed or "
                 f"another worker joins: vgd worker{options}"
             )
-        if any(self._is_apart(bundle, seat.id) for seat in free):
+        if any(self._is_apart(bundle, worker.id) for worker in free):
             return ISOLATED
         return (
             f"it must not share a worker with {', '.join(sorted(self._others(bundle)))}, and only "
@@ -375,12 +382,12 @@ class _Room:
 
     def _no_modules(self, bundle: _Bundle) -> str:
         """Return which modules are missing where the labels are right; empty when none are."""
-        seats = [seat for seat in self.seats.values() if _accepts(bundle, seat)]
-        lacking = [f"{s.name} lacks {', '.join(_lacking(bundle, s))}" for s in seats]
-        if not lacking:
+        seats = [worker for worker in self.workers.values() if _accepts(bundle, worker)]
+        clauses = [f"{s.name} lacks {', '.join(_missing(bundle, s))}" for s in seats]
+        if not clauses:
             return ""
-        missing = "; ".join(lacking[:NAMED_WORKERS])
-        if all(DASK in _lacking(bundle, seat) for seat in seats):
+        missing = "; ".join(clauses[:NAMED_WORKERS])
+        if all(DASK in _missing(bundle, worker) for worker in seats):
             return (
                 "one of its nodes runs on Dask, which is unavailable on workers that only dial out "
                 f"({_names(seats)}). Run the node in a process, or place it on another worker."
@@ -401,47 +408,49 @@ class _Room:
         )
 
     def _no_labels(self, bundle: _Bundle) -> str:
-        reserved = [seat for seat in self.seats.values() if seat.is_reserved]
+        reserved = [worker for worker in self.workers.values() if worker.is_reserved]
         if reserved and not bundle.labels:
             return (
                 f"the available workers ({_names(reserved)}) are reserved for flows that require "
                 "their labels. Deploy with --on KEY=VALUE, or start another worker: vgd worker"
             )
         if not bundle.labels:
-            names = _names(self.seats.values())
+            names = _names(self.workers.values())
             return f"all workers are being drained ({names}). It starts when one joins: vgd worker"
-        workers = "; ".join(
-            f"{seat.name} ({describe_labels(seat.labels) or 'no labels'}"
-            f"{', being drained' if seat.leaving else ''})"
-            for seat in list(self.seats.values())[:NAMED_WORKERS]
+        listing = "; ".join(
+            f"{worker.name} ({describe_labels(worker.labels) or 'no labels'}"
+            f"{', being drained' if worker.leaving else ''})"
+            for worker in list(self.workers.values())[:NAMED_WORKERS]
         )
         return (
-            f"no worker has {describe_labels(bundle.labels)}; workers: {workers}. "
+            f"no worker has {describe_labels(bundle.labels)}; workers: {listing}. "
             f"It starts when one joins: vgd worker{_options('label', bundle.labels)}"
         )
 
-    def _free_on(self, seat: Seat, bundle: _Bundle) -> str:
-        free = self._free[seat.id]
+    def _free_on(self, worker: Candidate, bundle: _Bundle) -> str:
+        free = self._free[worker.id]
         amounts = (f"{max(free.get(key, 0.0), 0.0):g} {key}" for key in bundle.resources)
-        return f"{seat.name} has {', '.join(amounts)}"
+        return f"{worker.name} has {', '.join(amounts)}"
 
 
-def _suits(bundle: _Bundle, seat: Seat) -> bool:
+def _suits(bundle: _Bundle, worker: Candidate) -> bool:
     """Return whether a worker meets a bundle's requirements, ignoring its load."""
-    return _accepts(bundle, seat) and (bundle.modules <= seat.modules or not _lacking(bundle, seat))
-
-
-def _accepts(bundle: _Bundle, seat: Seat) -> bool:
-    labels = seat.labels
-    return (
-        not seat.leaving
-        and all(labels.get(key) == value for key, value in bundle.labels.items())
-        and (bool(bundle.labels) or not seat.is_reserved)
+    return _accepts(bundle, worker) and (
+        bundle.modules <= worker.modules or not _missing(bundle, worker)
     )
 
 
-def _takes_replica(bundle: _Bundle, seat: Seat) -> bool:
-    number = seat.labels.get(REPLICA_LABEL)
+def _accepts(bundle: _Bundle, worker: Candidate) -> bool:
+    labels = worker.labels
+    return (
+        not worker.leaving
+        and all(labels.get(key) == value for key, value in bundle.labels.items())
+        and (bool(bundle.labels) or not worker.is_reserved)
+    )
+
+
+def _takes_replica(bundle: _Bundle, worker: Candidate) -> bool:
+    number = worker.labels.get(REPLICA_LABEL)
     return not number or bundle.replica in ("", number)
 
 
@@ -451,17 +460,17 @@ def missing_modules(reason: str) -> str:
     return match[1] if match else ""
 
 
-def _lacking(bundle: _Bundle, seat: Seat) -> list[str]:
+def _missing(bundle: _Bundle, worker: Candidate) -> list[str]:
     return sorted(
         name
         for name in bundle.modules
-        if name.removesuffix(IN_FOLDER) not in seat.modules
-        and not (name.endswith(IN_FOLDER) and IN_FOLDER in seat.modules)
+        if name.removesuffix(IN_FOLDER) not in worker.modules
+        and not (name.endswith(IN_FOLDER) and IN_FOLDER in worker.modules)
     )
 
 
-def _names(seats: Iterable[Seat]) -> str:
-    return ", ".join([seat.name for seat in seats][:NAMED_WORKERS])
+def _names(seats: Iterable[Candidate]) -> str:
+    return ", ".join([worker.name for worker in seats][:NAMED_WORKERS])
 
 
 def _options(option: str, values: Mapping[str, str] | Mapping[str, float]) -> str:

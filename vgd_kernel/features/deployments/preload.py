@@ -34,7 +34,7 @@ from vgd_kernel.app import deployment_services
 from vgd_kernel.cli.pairs import read_pairs
 from vgd_kernel.features.deployments.worker.home import wire_logs_folder
 from vgd_kernel.features.deployments.worker.worker import host_flows
-from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions, settled
+from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions, resolve_options
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.services.cluster.membership import CARD_KEY
@@ -61,7 +61,7 @@ async def dask_setup(worker: Any, label: tuple[str, ...]) -> None:
     """
     folder = identity_folder(read_settings(Path.cwd()))
     identity = Identity(folder) if folder.exists() else None
-    options = settled(
+    options = resolve_options(
         WorkerOptions(
             scheduler=worker.scheduler.address,
             labels=read_pairs(list(label)),

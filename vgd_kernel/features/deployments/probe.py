@@ -29,7 +29,7 @@ LEASE_S = 20.0
 SAMPLE_EVERY_S = 0.1
 """One arrival at an end is timed in this interval, so a burst after a stall counts once."""
 
-MOST_STAMPS = 50_000
+MAX_STAMPS = 50_000
 """The number of entry times in each of two generations."""
 
 CROSSING = ":crossing"
@@ -69,7 +69,7 @@ class Probe:
         Returns:
             Counts by ``took:BUCKET:END``, and by ``untimed:END`` those without an entry time.
         """
-        taps = self._wanted(ends, crossed)
+        taps = self._needed_taps(ends, crossed)
         for key in self._taps.keys() - taps.keys():
             self._taps.pop(key)()
         for key in sorted(taps.keys() - self._taps.keys()):
@@ -87,7 +87,7 @@ class Probe:
             self._taps.popitem()[1]()
         self._stamps, self._older_stamps, self._counts = {}, {}, Counter()
 
-    def _wanted(
+    def _needed_taps(
         self, ends: Collection[str], crossed: Collection[str]
     ) -> dict[tuple[int, str], Callable[[Message], None]]:
         """Return the taps by their order at a node, and its ID."""
@@ -122,7 +122,7 @@ class Probe:
 
     def _stamp(self, msg: Message) -> None:
         self._stamps.setdefault(str(msg.get("_msgid")), monotonic())
-        if len(self._stamps) > MOST_STAMPS:
+        if len(self._stamps) > MAX_STAMPS:
             self._older_stamps, self._stamps = self._stamps, {}
 
     def _arrive(self, end: str, msg: Message) -> None:

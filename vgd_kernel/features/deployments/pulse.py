@@ -35,20 +35,20 @@ CONNECT_LIMIT_S = 2.0
 """The minimum connect timeout, however short the heartbeat timeout: a handshake takes a few beats.
 """
 
-GREETING_S = 0.02
+HANDSHAKE_POLL_S = 0.02
 """The polling interval during a TLS handshake, which takes several round trips."""
 
-GREETINGS = 100
+HANDSHAKE_POLLS = 100
 """The number of polls before a handshake is abandoned, which is after two seconds."""
 
 
-class Pulse:
+class Heartbeat:
     """Sends heartbeats to every client; with a TLS context, clients need a certificate."""
 
     def __init__(self, host: str, context: ssl.SSLContext | None = None, port: int = 0) -> None:
         isolate_tls_errors()
         self._context = context
-        self._greeted: dict[ssl.SSLSocket, int] = {}
+        self._handshakes: dict[ssl.SSLSocket, int] = {}
         self._listeners: list[socket.socket] = []
         family = socket.AF_INET6 if ":" in host else socket.AF_INET
         self._listener = socket.create_server((host, port), family=family)
@@ -71,12 +71,12 @@ class Pulse:
         self._listener.close()
 
     def _beat(self) -> None:
-        while not self._stopped.wait(GREETING_S if self._greeted else INTERVAL_S):
+        while not self._stopped.wait(HANDSHAKE_POLL_S if self._handshakes else INTERVAL_S):
             with contextlib.suppress(BlockingIOError):
                 while True:
                     self._accept(self._listener.accept()[0])
-            for greeted in tuple(self._greeted):
-                self._greet(greeted)
+            for greeted in tuple(self._handshakes):
+                self._handshake(greeted)
             for connection in tuple(self._listeners):
                 try:
                     connection.send(b".")
@@ -85,7 +85,7 @@ class Pulse:
                 except OSError:
                     connection.close()
                     self._listeners.remove(connection)
-        for connection in (*self._listeners, *self._greeted):
+        for connection in (*self._listeners, *self._handshakes):
             connection.close()
 
     def _accept(self, connection: socket.socket) -> None:
@@ -96,21 +96,21 @@ class Pulse:
         greeted = self._context.wrap_socket(
             connection, server_side=True, do_handshake_on_connect=False
         )
-        self._greeted[greeted] = GREETINGS
+        self._handshakes[greeted] = HANDSHAKE_POLLS
 
-    def _greet(self, connection: ssl.SSLSocket) -> None:
+    def _handshake(self, connection: ssl.SSLSocket) -> None:
         try:
             connection.do_handshake()
         except (ssl.SSLWantReadError, ssl.SSLWantWriteError):
-            self._greeted[connection] -= 1
-            if self._greeted[connection]:
+            self._handshakes[connection] -= 1
+            if self._handshakes[connection]:
                 return
             connection.close()
         except OSError:
             connection.close()
         else:
             self._listeners.append(connection)
-        del self._greeted[connection]
+        del self._handshakes[connection]
 
 
 async def is_running(wires_address: str, limit_s: float) -> bool:
@@ -127,7 +127,7 @@ async def is_running(wires_address: str, limit_s: float) -> bool:
         return False
 
 
-async def listen_to_pulse(
+async def watch_heartbeat(
     host: str,
     port: int,
     *,
@@ -137,40 +137,40 @@ async def listen_to_pulse(
     on_beat: Callable[[], None] = lambda: None,
 ) -> str:
     """Wait until a worker's heartbeat stops, and return the reason."""
-    heard = asyncio.Event()
-    heard_s = time.monotonic()
+    beat = asyncio.Event()
+    last_s = time.monotonic()
     limit_s = max(silent_after_s, CONNECT_LIMIT_S)
 
-    def hear() -> None:
-        nonlocal heard_s
-        heard_s = time.monotonic()
-        heard.set()
+    def record_beat() -> None:
+        nonlocal last_s
+        last_s = time.monotonic()
+        beat.set()
         on_beat()
 
     def connected() -> None:
         nonlocal limit_s
         limit_s = silent_after_s
-        heard.set()
+        beat.set()
 
     async def probe() -> None:
         while wires_address:
-            if (left_s := heard_s + PROBE_AFTER_S - time.monotonic()) > 0:
+            if (left_s := last_s + PROBE_AFTER_S - time.monotonic()) > 0:
                 await asyncio.sleep(left_s)
             elif await is_running(wires_address, silent_after_s):
-                hear()
+                record_beat()
             else:
                 await asyncio.sleep(INTERVAL_S)
 
     async def await_silence() -> str:
         with contextlib.suppress(TimeoutError):
             while True:
-                heard.clear()
+                beat.clear()
                 async with awake_timeout(limit_s):
-                    await heard.wait()
+                    await beat.wait()
         return f"no heartbeat for {silent_after_s:g} s"
 
     probing = asyncio.ensure_future(probe())
-    ends = [asyncio.ensure_future(_read_beats(host, port, context, hear, connected))]
+    ends = [asyncio.ensure_future(_read_beats(host, port, context, record_beat, connected))]
     ends.append(asyncio.ensure_future(await_silence()))
     try:
         done, _ = await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
@@ -183,7 +183,7 @@ async def _read_beats(
     host: str,
     port: int,
     context: ssl.SSLContext | None,
-    hear: Callable[[], None],
+    on_beat: Callable[[], None],
     connected: Callable[[], None],
 ) -> str:
     try:
@@ -195,7 +195,7 @@ async def _read_beats(
     connected()
     try:
         while await reader.read(4096):
-            hear()
+            on_beat()
     except OSError as error:
         return f"its heartbeat was interrupted ({error})"
     finally:

@@ -14,13 +14,13 @@ from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.guard import SandboxSite
-from vgd_kernel.features.deployments.bundling import Bundling
+from vgd_kernel.features.deployments.bundling import BundleManager
 from vgd_kernel.features.deployments.condition import condition_of
-from vgd_kernel.features.deployments.control.adapting import adapt
-from vgd_kernel.features.deployments.control.catalogue import Catalogue, check_placing
+from vgd_kernel.features.deployments.control.adapting import autoscale
+from vgd_kernel.features.deployments.control.catalogue import Catalog, check_placement
 from vgd_kernel.features.deployments.control.cluster import Cluster, DaskCluster
 from vgd_kernel.features.deployments.control.controller import GROUP_SHOW_S, Controller
-from vgd_kernel.features.deployments.control.conversing import Conversations
+from vgd_kernel.features.deployments.control.conversing import ReplicaRouter
 from vgd_kernel.features.deployments.control.describing import (
     describe_deployment,
     describe_devices,
@@ -28,11 +28,16 @@ from vgd_kernel.features.deployments.control.describing import (
     state_frame,
     with_stopped_waves,
 )
-from vgd_kernel.features.deployments.control.journals import Journal, JournalBook
+from vgd_kernel.features.deployments.control.journals import Journal, Journals
 from vgd_kernel.features.deployments.control.machine_events import Drain, Restart, Retire, Want
 from vgd_kernel.features.deployments.control.scaling import Scaler
 from vgd_kernel.features.deployments.control.watching import REMOVED, Frame, Watchers
-from vgd_kernel.features.deployments.copies import FIRST_DEVICE, Item, deployment_of, replica_of
+from vgd_kernel.features.deployments.copies import (
+    FIRST_DEVICE,
+    ReplicaSet,
+    deployment_of,
+    replica_of,
+)
 from vgd_kernel.features.deployments.device_values import Changes, DeviceValues
 from vgd_kernel.features.deployments.errors import (
     DeploymentStateError,
@@ -127,9 +132,9 @@ class Deployments:
         self.cluster = cluster
         self._settings = settings
         self._clock = clock
-        self._journals = JournalBook(store, size=journal_size)
+        self._journals = Journals(store, size=journal_size)
         self._watchers = Watchers(self._watch_changed)
-        self._catalogue = Catalogue(store)
+        self._catalogue = Catalog(store)
         self._tasks = TaskSet("deployments")
         self._cluster_started = False
         self.controller = Controller(
@@ -155,8 +160,8 @@ class Deployments:
         self.controller.types_of = self._catalogue.types_of
         self.controller.confine = self.sandboxes.for_worker
         cache = cache or Cache(store.folder / "python-cache", EnvironmentSettings())
-        self.controller.bundling = Bundling(store, cache)
-        self._conversations = Conversations(self._catalogue, self.controller)
+        self.controller.bundling = BundleManager(store, cache)
+        self._router = ReplicaRouter(self._catalogue, self.controller)
         self.gateway = Gateway(self._catalogue, self.controller, self.revision)
         self.gateway.on_change = self._post_state
         self.rollouts = Rollouts(store, self._catalogue, self.controller, self._journals, clock)
@@ -172,13 +177,13 @@ class Deployments:
         """Load the stored deployments; workers start only if one of them should run."""
         await self.rollouts.load()
         await self._catalogue.load()
-        found = [self._catalogue.get(name) for name in self._catalogue]
-        for known in found:
-            await self._journals.open(known.row.name)
-        await self.controller.start(found)
+        specs = [self._catalogue.get(name) for name in self._catalogue]
+        for spec in specs:
+            await self._journals.open(spec.row.name)
+        await self.controller.start(specs)
         self._tasks.spawn(self._journals.run())
         self._tasks.spawn(self.rollouts.run())
-        if any(known.row.desired == "running" for known in found):
+        if any(spec.row.desired == "running" for spec in specs):
             self.ensure_cluster()
 
     def ensure_cluster(self) -> None:
@@ -186,9 +191,11 @@ class Deployments:
         if not self._cluster_started:
             self._cluster_started = True
             self._tasks.spawn(self.cluster.run(self.controller.see))
-            least, most = self._settings.workers, self._settings.most_workers
-            if most > least and not self._settings.scheduler:
-                self._tasks.spawn(adapt(self.cluster, self.controller, Scaler(least, most)))
+            minimum, maximum = self._settings.workers, self._settings.most_workers
+            if maximum > minimum and not self._settings.scheduler:
+                self._tasks.spawn(
+                    autoscale(self.cluster, self.controller, Scaler(minimum, maximum))
+                )
 
     async def close(self) -> None:
         """Stop the embedded workers. Running deployments resume when the server restarts."""
@@ -215,7 +222,7 @@ class Deployments:
 
     def _post_frames(self, name: str, frames: list[tuple[str, Frame]]) -> None:
         if name in self._catalogue:
-            self._watchers.post(name, self._conversations.frame(name, frames))
+            self._watchers.post(name, self._router.frame(name, frames))
 
     def _show(self, name: str) -> None:
         self.rollouts.notice(name)
@@ -230,7 +237,7 @@ class Deployments:
 
     def _watch_changed(self, name: str, on: bool) -> None:
         if name in self._catalogue:
-            self._tasks.spawn(self._conversations.watch(name, on=on))
+            self._tasks.spawn(self._router.watch(name, on=on))
 
     # -- changes -------------------------------------------------------------------------------
 
@@ -316,7 +323,7 @@ class Deployments:
             named = {**(device_environment or {}), **(device_secrets or {})}
             if named and not await asyncio.to_thread(has_group, draft):
                 raise FlowError(_no_group(name))
-            self.admit(name, await self._check_placing(draft), True)
+            self.admit(name, await self._check_placement(draft), True)
             await admit_routes(draft)
             if declarations(entries):
                 draft = await self._with_bundle(draft, last, choice)
@@ -366,7 +373,7 @@ class Deployments:
                 "apply when those devices join. Check the names."
             )
 
-    def _group(self, name: str) -> Item:
+    def _group(self, name: str) -> ReplicaSet:
         self._catalogue.get(name)
         item = self.controller.machine.items.get(name)
         if item is None or not item.group_parts:
@@ -531,10 +538,10 @@ class Deployments:
                     await self.controller.post(Restart(id)).wait()
         return list(changed)
 
-    async def _check_placing(self, revision: Revision) -> int:
+    async def _check_placement(self, revision: Revision) -> int:
         name = revision.deployment
         scaled = self._catalogue.get(name).row.replicas if name in self._catalogue else {}
-        return await asyncio.to_thread(check_placing, revision.flow, revision.placement, scaled)
+        return await asyncio.to_thread(check_placement, revision.flow, revision.placement, scaled)
 
     async def end_rollout(self, name: str, *, keep: bool, owner: str = "") -> dict[str, Any]:
         """Finish a rollout and keep the new revision, or abort it.
@@ -549,12 +556,12 @@ class Deployments:
 
     async def set_desired(self, name: str, *, running: bool) -> dict[str, Any]:
         """Start or stop a deployment; a rollout is paused while it is stopped."""
-        known = self._catalogue.get(name)
-        if running and known.row.desired != "running":
-            self.admit(name, sum(part.placement.replicas for part in known.parts), True)
+        spec = self._catalogue.get(name)
+        if running and spec.row.desired != "running":
+            self.admit(name, sum(part.placement.replicas for part in spec.parts), True)
         async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
             if running:
-                await admit_routes(await self.revision(name, known.row.revision))
+                await admit_routes(await self.revision(name, spec.row.revision))
             await asyncio.to_thread(
                 self._store[DeploymentTable].set_desired,
                 name,
@@ -578,29 +585,29 @@ class Deployments:
         Raises:
             FlowError: The partition does not exist, or the count is invalid.
         """
-        known = self._catalogue.get(name)
+        spec = self._catalogue.get(name)
         self.rollouts.refuse_during(name)
-        names = [part.name for part in known.parts]
+        names = [part.name for part in spec.parts]
         if partition not in names or not 1 <= replicas <= MOST_REPLICAS:
             raise FlowError(
                 f'Cannot scale partition "{partition}" to {replicas} replicas. Specify 1 to '
                 f"{MOST_REPLICAS} replicas of {' or '.join(names)}. To run none, stop the "
                 "deployment."
             )
-        if known.parts[names.index(partition)].placement.each:
+        if spec.parts[names.index(partition)].placement.each:
             raise FlowError(
                 f'Partition "{partition}" runs once on each device of its group, so it cannot be '
                 "scaled. Add devices, or change their labels."
             )
-        wanted = {**known.row.replicas, partition: replicas}
-        last = await self.revision(name, known.row.revision)
-        copies = await asyncio.to_thread(check_placing, last.flow, last.placement, wanted)
-        if copies > sum(part.placement.replicas for part in known.parts):
+        counts = {**spec.row.replicas, partition: replicas}
+        last = await self.revision(name, spec.row.revision)
+        copies = await asyncio.to_thread(check_placement, last.flow, last.placement, counts)
+        if copies > sum(part.placement.replicas for part in spec.parts):
             self.admit(name, copies, False)
         async with self.rollouts.changing(name):
             self.rollouts.refuse_during(name)
             await asyncio.to_thread(
-                self._store[DeploymentTable].set_replicas, name, wanted, now=self._clock()
+                self._store[DeploymentTable].set_replicas, name, counts, now=self._clock()
             )
             return self._with_warnings(name, await self._changed(name))
 
@@ -633,7 +640,7 @@ class Deployments:
         """
         old = await self.revision(name, number)
         async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
-            self.admit(name, await self._check_placing(old), False)
+            self.admit(name, await self._check_placement(old), False)
             await admit_routes(old)
             await self.rollouts.roll_back(old, owner, reason)
             return await self._changed(name)
@@ -647,22 +654,22 @@ class Deployments:
             await asyncio.to_thread(self.sandboxes.choose, name, SandboxChoice())
             self._catalogue.forget(name)
             self.rollouts.forget(name)
-            self._conversations.forget(name)
+            self._router.forget(name)
             self._journals.forget(name)
             self.controller.forget(name)
             self._watchers.post(name, REMOVED)
             await self.gateway.refresh(name)
 
     async def _changed(self, name: str, kind: DeployKind = "nodes") -> dict[str, Any]:
-        known = await self._catalogue.refresh(name)
+        spec = await self._catalogue.refresh(name)
         await self._journals.open(name)
         await self.gateway.refresh(name)
-        row = known.row
-        wanted = row.desired == "running"
-        if wanted:
+        row = spec.row
+        is_wanted = row.desired == "running"
+        if is_wanted:
             self._stopped_for.pop(name, None)
             self.ensure_cluster()
-        want = Want(name, row.revision, known.parts, wanted, row.first_epoch, kind)
+        want = Want(name, row.revision, spec.parts, is_wanted, row.first_epoch, kind)
         handled = self.controller.post(want)
         await handled.wait()
         self.rollouts.notice(name)
@@ -680,11 +687,11 @@ class Deployments:
 
     def describe(self, name: str) -> dict[str, Any]:
         """Return one deployment as JSON; raise `UnknownDeploymentError` if it does not exist."""
-        known = self._catalogue.get(name)
+        spec = self._catalogue.get(name)
         controller, http = self.controller, self.gateway.describe(name)
         waiting = controller.backlogs.faults(name)
-        faults = [*http.faults, *waiting, *controller.table_faults(known)]
-        described = describe_deployment(known, controller.machine, controller.vitals, faults)
+        faults = [*http.faults, *waiting, *controller.table_faults(spec)]
+        described = describe_deployment(spec, controller.machine, controller.vitals, faults)
         described |= {"urls": http.urls, "url_notes": http.notes}
         if WORKERS_START in described["reason"] and (problem := self.cluster.problem):
             for each in (described, *described["partitions"]):
@@ -735,12 +742,12 @@ class Deployments:
     async def revision(self, name: str, number: int) -> Revision:
         """Return one revision; raise `UnknownDeploymentError` if it does not exist."""
         newest = self._catalogue.get(name).row.revision
-        found = await asyncio.to_thread(self._store[DeploymentTable].revision, name, number)
-        if found is None:
+        revision = await asyncio.to_thread(self._store[DeploymentTable].revision, name, number)
+        if revision is None:
             raise UnknownDeploymentError(
                 f'"{name}" has no revision {number}. Its revisions are 1 to {newest}.'
             )
-        return found
+        return revision
 
     async def send(self, name: str, node: str, msg: Message, device: str = "") -> str:
         """Send a message to a node (ID or name) of a running deployment; return the node's ID.
@@ -752,7 +759,7 @@ class Deployments:
         """
         if self._catalogue.get(name).homes:  # which part has it?
             node = await self.node_id(name, node)
-        if msg and (outdated := self._conversations.workers_without("send-to-button", name, node)):
+        if msg and (outdated := self._router.workers_without("send-to-button", name, node)):
             revision = await self.revision(name, self._catalogue.get(name).row.revision)
             if FlowDocument(revision.flow).find(node)["type"] == "read table":
                 raise DeploymentStateError(
@@ -760,7 +767,7 @@ class Deployments:
                     "read table node. Upgrade the worker, or send the message to an inject node "
                     "that is wired to it."
                 )
-        return await self._conversations.send(name, node, msg, device)
+        return await self._router.send(name, node, msg, device)
 
     async def ask(self, name: str, question: str, args: Mapping[str, Any]) -> Any:
         """Query a running deployment; see `vgd_kernel.services.inspection`.
@@ -770,12 +777,12 @@ class Deployments:
             WorkerLostError: Its worker disconnected meanwhile.
             VgdError: The query failed.
         """
-        return await self._conversations.ask(name, question, args)
+        return await self._router.ask(name, question, args)
 
     async def status(self, name: str) -> dict[str, Any]:
         """Return the deployment with counters and status of each node under ``nodes``."""
         described = self.describe(name)
-        return {**described, "nodes": await self._conversations.nodes(name)}
+        return {**described, "nodes": await self._router.nodes(name)}
 
     def journal(self, name: str) -> Journal:
         """Return a deployment's messages and log lines, or raise `UnknownDeploymentError`."""

@@ -24,7 +24,7 @@ from typing import Any
 from vgd_kernel.engine.custody import RECEIPTS
 from vgd_kernel.engine.ledger import LOGS
 from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
-from vgd_kernel.features.deployments.table_pieces import encode_piece
+from vgd_kernel.features.deployments.table_pieces import encode_chunk
 from vgd_kernel.model.replicated import REPLICATED
 from vgd_kernel.services.contexts.keeping import StateKeeper
 
@@ -92,7 +92,7 @@ class HostedState:
             self._write,
             committed=self._committed,
             stored=self._stored,
-            encode_piece=encode_piece,
+            encode_piece=encode_chunk,
             can_store=lambda: is_on_disk() or bool(self._followers),
             interval_s=interval_s,
             volatile=volatile,
@@ -100,25 +100,25 @@ class HostedState:
             snapshot=snapshot,
         )
         self._mirror, self._is_on_disk = mirror, is_on_disk
-        self._checkpoint = self._given_up = -1  # versions: the last one, and one that timed out
+        self._checkpoint = self._timed_out = -1  # versions: the last one, and one that timed out
         self._version = first_version
         self._is_whole = False  # the next write is the full state
         self._followers: dict[object, Push | None] = {}  # None until a gap between two writes
         self._awaited = self._confirmed = first_version
-        self._asked = first_version  # the last version that asked for a confirmation
+        self._requested = first_version  # the last version that asked for a confirmation
         self._confirmation = asyncio.Event()
 
     async def follow(self, key: object, push: Push, *, version: int) -> None:
         """Push all future changes, preceded by the full state if ``version`` is outdated."""
 
-        def begins_anew() -> bool:
+        def needs_full_state() -> bool:
             if key in self._followers:
                 self._followers[key] = push
                 self._is_whole = version != self._version or self._awaited > self._confirmed
             return self._is_whole
 
         self._followers[key] = None
-        await self.keeper.begin_anew(begins_anew)
+        await self.keeper.begin_anew(needs_full_state)
 
     def leave(self, key: object) -> None:
         """Forget a follower."""
@@ -131,8 +131,8 @@ class HostedState:
         confirmation.set()
 
     async def _committed(self) -> None:
-        self._awaited = self._asked
-        await self._wait_for(self._asked)
+        self._awaited = self._requested
+        await self._wait_for(self._requested)
 
     async def _wait_for(self, version: int) -> None:
         while self._confirmed < version:
@@ -143,33 +143,33 @@ class HostedState:
         version = self._checkpoint
         if self._confirmed < version and self._mirror is not None and not self._is_on_disk():
             await self._mirror({}, whole=False, is_sent=False)  # retry the failed write
-        is_prompt = bool(self._followers) and self._confirmed >= self._given_up
+        is_prompt = bool(self._followers) and self._confirmed >= self._timed_out
         if self._confirmed < version and (is_prompt or not self._is_on_disk()):
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(self._wait_for(version), CONFIRM_LIMIT_S)
             if self._confirmed < version:
-                self._given_up = version
+                self._timed_out = version
         return self._confirmed >= version or self._is_on_disk()
 
     async def _write(self, batch: Mapping[StateKey, bytes | None]) -> None:
         if self._mirror is not None:
             await self._mirror(batch, whole=self._is_whole, is_sent=bool(self._followers))
-        pieces = list(parts(batch))
+        chunks = list(split_state(batch))
         has_checkpoints = self.keeper.has_checkpoints
         if has_checkpoints and batch:
-            if len(pieces) > 1:  # a server that gets only the first frames must lose nothing
-                pieces = list(parts(dict(sorted(batch.items(), key=_is_final))))
-            self._checkpoint = self._awaited = self._version + len(pieces)
+            if len(chunks) > 1:  # a server that gets only the first frames must lose nothing
+                chunks = list(split_state(dict(sorted(batch.items(), key=_is_final))))
+            self._checkpoint = self._awaited = self._version + len(chunks)
         may_be_commit = self._is_whole or not batch or any(key[0] == REPLICATED for key in batch)
         confirm = has_checkpoints or (self.keeper.commits and may_be_commit)
-        for part in pieces:
+        for part in chunks:
             self._version += 1
-            self._asked = self._version if confirm else self._asked
+            self._requested = self._version if confirm else self._requested
             whole, self._is_whole = self._is_whole, False
             frame = {
                 "version": self._version,
                 "whole": whole,
-                "last": part is pieces[-1],
+                "last": part is chunks[-1],
                 "confirm": confirm,
                 "values": to_rows(part),
             }
@@ -182,7 +182,7 @@ def _is_final(item: tuple[StateKey, bytes | None]) -> bool:
     return item[1] is None or item[0][:2] == (LOGS, RECEIPTS)
 
 
-def parts(
+def split_state(
     values: Mapping[StateKey, bytes | None],
 ) -> Iterator[dict[StateKey, bytes | None]]:
     """Split values into chunks of one frame each; at least one, which may be empty."""
@@ -197,7 +197,7 @@ def parts(
     yield part
 
 
-class StateBook:
+class StateWriter:
     """The server's side, which writes incoming state frames in order, in a thread."""
 
     def __init__(

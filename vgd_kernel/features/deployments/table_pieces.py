@@ -15,31 +15,31 @@ from vgd_kernel.services.parcels import Packer, Unpacker, join
 _MARK = ":parcel"
 
 
-def encode_piece(piece: Any) -> bytes:
+def encode_chunk(chunk: Any) -> bytes:
     """Encode a chunk of state that is not plain data.
 
     Raises:
         ValueError: It cannot be serialized for a wire either, or is too large.
     """
     try:
-        parcel = Packer(_no_response, MAX_BYTES).pack(piece)
+        parcel = Packer(_no_response, MAX_BYTES).pack(chunk)
     except MessageError as error:
         raise ValueError(error.problem or str(error)) from None
     return encode({_MARK: [join([parcel]), *map(bytes, parcel[1:])]})
 
 
-def read_state(kept: Mapping[Key, bytes]) -> Mapping[str, Any] | None:
+def read_state(values: Mapping[Key, bytes]) -> Mapping[str, Any] | None:
     """Return stored values as a snapshot, like `read_kept`. Blocks."""
-    snapshot = read_kept(kept)
-    for pieces in (snapshot or {}).get("logs", {}).values():
-        pieces[:] = map(_unpacked, tuple(pieces))
+    snapshot = read_kept(values)
+    for chunks in (snapshot or {}).get("logs", {}).values():
+        chunks[:] = map(_unpacked, tuple(chunks))
     return snapshot
 
 
-def _unpacked(piece: Any) -> Any:
-    if not isinstance(piece, dict) or piece.keys() != {_MARK}:
-        return piece
-    body, *apart = piece[_MARK]
+def _unpacked(chunk: Any) -> Any:
+    if not isinstance(chunk, dict) or chunk.keys() != {_MARK}:
+        return chunk
+    body, *apart = chunk[_MARK]
     try:
         return Unpacker().unpack(body, apart, _no_response)[0]
     except (ValueError, ImportError) as error:

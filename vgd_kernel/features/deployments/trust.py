@@ -25,7 +25,7 @@ from vgd_kernel.services.security.identity import KEY, Identity
 EVERY_S = 1.0
 """How often the server checks for a new revocation list; reading it costs 20 us."""
 
-TELL_LIMIT_S = 2.0
+SEND_LIMIT_S = 2.0
 """A revoked worker that does not accept the list in this time is disconnected anyway."""
 
 logger = logging.getLogger(__name__)
@@ -57,7 +57,7 @@ class Trust:
         self._doors: list[str] = []
         self._clock = clock
         self._spread = b""
-        self._told: WeakKeyDictionary[Link, bytes] = WeakKeyDictionary()
+        self._sent: WeakKeyDictionary[Link, bytes] = WeakKeyDictionary()
         self._due_s: WeakKeyDictionary[Link, float] = WeakKeyDictionary()
 
     @classmethod
@@ -119,16 +119,18 @@ class Trust:
             revoked = await asyncio.to_thread(lambda authority: authority.revoked, self.authority)
         if (doors := await asyncio.to_thread(self.doors)) != self._doors:
             self._doors = doors
-            self._told.clear()
+            self._sent.clear()
         secure = [link for link in links if link.peer is not None]
-        news = [link for link in secure if self._told.get(link) != revoked]
-        if news or revoked != self._spread:
+        outdated = [link for link in secure if self._sent.get(link) != revoked]
+        if outdated or revoked != self._spread:
             names = self.authority.barred() if self.authority is not None else frozenset()
             doomed = [link for link in secure if link.peer and link.peer.name in names]
             for link in doomed:
                 link.doom = "its certificate was revoked"
             keys = [link.card.wires_key for link in doomed]
-            await asyncio.gather(*(self._tell(link, revoked, keys) for link in news))
+            await asyncio.gather(
+                *(self._send_revocations(link, revoked, keys) for link in outdated)
+            )
             self.identity.take(revoked=revoked)
             self.identity.cut(names)
             self._spread = revoked
@@ -138,10 +140,10 @@ class Trust:
             *(self._renew(link) for link in secure if self._due_s.get(link, 0.0) <= now_s)
         )
 
-    async def _tell(self, link: Link, revoked: bytes, barred: list[str]) -> None:
-        self._told[link] = revoked
+    async def _send_revocations(self, link: Link, revoked: bytes, barred: list[str]) -> None:
+        self._sent[link] = revoked
         try:
-            async with asyncio.timeout(TELL_LIMIT_S):
+            async with asyncio.timeout(SEND_LIMIT_S):
                 await link.request(
                     "trust", revoked=revoked.decode(), barred=barred, doors=self._doors
                 )

@@ -23,7 +23,7 @@ BEAT_S = 1.0
 logger = logging.getLogger(__name__)
 
 
-class OwnVitals:
+class ProcessMeter:
     """Measures the current process's CPU load and memory."""
 
     def __init__(self) -> None:
@@ -65,10 +65,10 @@ class Vitals:
     tables: Mapping[str, Any] = field(default_factory=dict)
 
 
-async def keep_beating(
+async def poll_vitals(
     link: Link,
     free: Callable[[], Collection[str]],
-    tell: Callable[[Vitals], None],
+    on_vitals: Callable[[Vitals], None],
     busy_limit_s: float | None = None,
 ) -> None:
     """Poll a worker's health and renew its lease, until canceled.
@@ -76,14 +76,14 @@ async def keep_beating(
     Args:
         link: The link to the worker.
         free: Returns the worker's replicas that may keep running without a lease.
-        tell: Called with every response.
+        on_vitals: Called with every response.
         busy_limit_s: The time after which a blocked worker should exit.
     """
     since: float | None = None
     handled: Mapping[str, int] = {}
     last_s = time.monotonic()
     while True:
-        asked_s = time.monotonic()
+        sent_s = time.monotonic()
         try:
             answer: dict[str, Any] = await link.request(
                 "beat", since=since, free=list(free()), busy_limit_s=busy_limit_s
@@ -97,11 +97,11 @@ async def keep_beating(
         passed_s, last_s = max(now_s - last_s, 1e-3), now_s
         counts = {copy: int(of["handled"]) for copy, of in answer["copies"].items()}
         reports = answer.get("faults", {})
-        tell(
+        on_vitals(
             Vitals(
                 load=answer["load"],
                 memory_bytes=answer["memory_bytes"],
-                latency_s=now_s - asked_s,
+                latency_s=now_s - sent_s,
                 rates={c: max(0, n - handled.get(c, n)) / passed_s for c, n in counts.items()},
                 queued={copy: int(of["queued"]) for copy, of in answer["copies"].items()},
                 heard_s=now_s,
@@ -112,5 +112,5 @@ async def keep_beating(
         )
         handled = counts
         # a worker that was busy for long has let its lease expire: renew it immediately
-        if now_s - asked_s <= lease_s(link.card.uplink) / 2:
+        if now_s - sent_s <= lease_s(link.card.uplink) / 2:
             await link.rest(BEAT_S)

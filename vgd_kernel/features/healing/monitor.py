@@ -29,7 +29,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.telemetry.snapshot import Snapshot, quantile
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.copies import Copy, Item
+    from vgd_kernel.features.deployments.copies import Copy, ReplicaSet
     from vgd_kernel.features.deployments.service import Deployments
 
 ANSWER_LIMIT_S = 3.0
@@ -126,7 +126,7 @@ class Monitor:
             return None
 
     def _flow(
-        self, item: Item, snapshot: Snapshot, reports: Mapping[str, Json | None]
+        self, item: ReplicaSet, snapshot: Snapshot, reports: Mapping[str, Json | None]
     ) -> FlowReading:
         name, rollouts, copies = item.name, self._deployments.rollouts, list(item.wanted())
         is_unwell = any(copy.id in reports or copy.phase == "failed" for copy in copies)
@@ -145,7 +145,7 @@ class Monitor:
         )
 
     def _copy(
-        self, item: Item, copy: Copy, snapshot: Snapshot, reports: Mapping[str, Json | None]
+        self, item: ReplicaSet, copy: Copy, snapshot: Snapshot, reports: Mapping[str, Json | None]
     ) -> ReplicaReading:
         card = self._deployments.controller.machine.workers.get(copy.address)
         labels = {"flow": item.name, "copy": copy.id, "revision": str(item.revision)}

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import assert_never
 
-from vgd_kernel.features.deployments.control.scaling import AT_EASE
+from vgd_kernel.features.deployments.control.scaling import LIGHT_LOAD
 from vgd_kernel.features.deployments.copies import partition_of
 from vgd_kernel.features.healing import steps
 from vgd_kernel.features.healing.incidents import Remedy, Step
@@ -60,7 +60,7 @@ def move_copy(copy: ReplicaReading, seen: Observation, *, only_at_ease: bool = T
     to = min(loads, key=loads.__getitem__, default=None)
     if copy.device:
         return None
-    if not copy.worker or to is None or (only_at_ease and loads[to] + copy.busy_cores > AT_EASE):
+    if not copy.worker or to is None or (only_at_ease and loads[to] + copy.busy_cores > LIGHT_LOAD):
         return None
     phrase = f'replica "{copy.id}" from {copy.worker} to {to}'
     change = (f"worker of {copy.id}", copy.worker, to)

@@ -33,7 +33,7 @@ class Neighbour(msgspec.Struct):
 
 
 class WireEnd(msgspec.Struct):
-    """The wires from a worker to the one that has a key; see `wires.link.Link`."""
+    """The wires from a worker to the one that has a key; see `wires.link.PeerLink`."""
 
     key: str
     delivered: int

@@ -27,7 +27,7 @@ from vgd_kernel.system.tasks import cancel_and_wait
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.worker.endpoint import Endpoint
     from vgd_kernel.features.deployments.worker.host import FlowHost
-    from vgd_kernel.features.deployments.worker.restarting import Restart
+    from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
 
 Json = dict[str, Any]
 
@@ -37,7 +37,9 @@ logger = logging.getLogger(__name__)
 class Upgrader:
     """Answers the server. All calls on one loop."""
 
-    def __init__(self, endpoint: Endpoint, host: FlowHost, home: Path, restart: Restart) -> None:
+    def __init__(
+        self, endpoint: Endpoint, host: FlowHost, home: Path, restart: ProcessRestart
+    ) -> None:
         """Find out which installation this process runs."""
         self._endpoint, self._host, self._restart = endpoint, host, restart
         self._versions = Versions(home)

@@ -23,13 +23,13 @@ from vgd_kernel.features.upgrades.versions import PROJECT, Base, Installation, S
 from vgd_kernel.system.process import replace_process
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.worker.home import Home
-    from vgd_kernel.features.deployments.worker.restarting import Restart
+    from vgd_kernel.features.deployments.worker.home import DataDirectory
+    from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
 
 logger = logging.getLogger(__name__)
 
 
-def launch(home: Home, restart: Restart) -> None:
+def launch(home: DataDirectory, restart: ProcessRestart) -> None:
     """Return if this process is to be the worker."""
     versions = Versions(home.folder)
     state = versions.read()
@@ -63,7 +63,7 @@ def _why_obsolete(installation: Installation) -> str:
     return "VisualGridDev or Python was reinstalled on this machine after the upgrade."
 
 
-def _hand_over(versions: Versions, active: Installation, restart: Restart) -> str:
+def _hand_over(versions: Versions, active: Installation, restart: ProcessRestart) -> str:
     """Become the active version, or return why that is impossible."""
     logger.info("Starting version %s, which the server installed", active.version)
     for name, before in active.hidden.items():
@@ -79,7 +79,7 @@ def _hand_over(versions: Versions, active: Installation, restart: Restart) -> st
         return f"The upgrade cannot start: {error}."
 
 
-def _try(versions: Versions, state: State, home: Home, restart: Restart) -> str:  # noqa: RET503
+def _try(versions: Versions, state: State, home: DataDirectory, restart: ProcessRestart) -> str:  # noqa: RET503
     """Become the supervisor of the trial, or return why it is over."""
     trial = state.trial
     assert trial is not None

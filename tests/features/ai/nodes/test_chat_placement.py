@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.features.deployments.control.catalogue import check_placing
+from vgd_kernel.features.deployments.control.catalogue import check_placement
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement
@@ -29,4 +29,4 @@ def test_copies_of_a_chat_are_refused_in_the_flow_at_deployment_and_in_scaling()
     assert (problem.node, problem.expected) == ("in", "one replica")
     for placement, scaled in ((Placement(replicas=2), {}), (Placement(), {"main": 2})):
         with pytest.raises(NodeConfigError, match="2 replicas"):
-            check_placing(chat().entries(), placement, scaled)
+            check_placement(chat().entries(), placement, scaled)

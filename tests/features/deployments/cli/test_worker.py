@@ -8,7 +8,7 @@ import time
 import pytest
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.deployments.worker.self_report import SelfReport
+from vgd_kernel.features.deployments.worker.self_report import StatusFile
 
 WORKER = ["tcp://127.0.0.1:8786", "--name", "edge 1", "--label", 'note=50% of "$HOME"; \\']
 
@@ -103,7 +103,7 @@ def test_status_says_what_runs_since_when_and_whom_the_worker_heard(tmp_path, ca
         "name": "edge", "address": "10.0.0.2:1", "labels": {}, "is_alone": True, "problems": [],
         "certificate_until": day_ago, "flows": [{**flow, "is_resumed": True, "is_held": False}],
     }  # fmt: skip
-    SelfReport(home).write(facts, {"heard": {"server": "hub at 10.0.0.1", "at": day_ago}})
+    StatusFile(home).write(facts, {"heard": {"server": "hub at 10.0.0.1", "at": day_ago}})
     assert main(["worker", "status"]) == 0
     out = " ".join(capsys.readouterr().out.split())
     assert "hub at 10.0.0.1, last seen 2" in out

@@ -7,7 +7,7 @@ import pytest
 from operations.judging import FAULTS, SHAPES, is_stopped, simulate
 
 from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Behavior
-from vgd_kernel.features.deployments.rollouts.course import Course, Look
+from vgd_kernel.features.deployments.rollouts.course import Observation, RolloutState
 from vgd_kernel.features.deployments.rollouts.ends import End, ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Goal
 from vgd_kernel.features.deployments.rollouts.judge import Trial
@@ -38,15 +38,15 @@ def counts(messages, reached, **more):
 
 def play(old, new, *, past=(), looks=40, end=None, **plan):
     ends = [End(name="out", old="out", new="out", **(end or {}))]
-    course = Course(
+    course = RolloutState(
         plan=RolloutPlan(strategy="canary", duration_s=30, **plan),
         base=1,
         sources=("in",),
         behavior=Behavior.begin(ends, past, is_in_place=False),
     )
     for _ in range(looks):
-        course = Course.model_validate_json(course.model_dump_json())
-        course.step(Look(1, old=old, new=new), [Goal()])
+        course = RolloutState.model_validate_json(course.model_dump_json())
+        course.step(Observation(1, old=old, new=new), [Goal()])
     return course
 
 
@@ -62,14 +62,14 @@ def play(old, new, *, past=(), looks=40, end=None, **plan):
 )
 def test_a_revision_that_always_fails_goes_back_without_earlier_traffic(before, new, ruling):
     past, ends = [counts(before, before)], [End(name="out", old="out", new="out")]
-    course = Course(
+    course = RolloutState(
         plan=RolloutPlan(strategy="judged", duration_s=30),
         base=1,
         trial=Trial.begin([Goal()], [Goal()], past),
         behavior=Behavior.begin(ends, past, is_in_place=True),
     )
     for _ in range(31):
-        course.step(Look(1, new=new), [Goal()])
+        course.step(Observation(1, new=new), [Goal()])
     assert course.ruling == ruling
     assert ("HTTP 5xx" in course.reason) == ("status_5xx" in new)
 
@@ -117,9 +117,9 @@ def test_a_rollout_that_an_earlier_version_stored_goes_on():
                   "difference": 0.0, "weight": 90.0}  # fmt: skip
     trial = {"comparisons": {"": comparison}, "new_messages": 100, "judged_s": 25.0}
     stored = {"plan": plan, "base": 1, "sources": ["in"], "phase": "judging", "trial": trial}
-    course = Course.model_validate_json(json.dumps(stored))
+    course = RolloutState.model_validate_json(json.dumps(stored))
     for _ in range(5):
-        course.step(Look(1, old={"messages": 500}, new={"messages": 500}), [Goal()])
+        course.step(Observation(1, old={"messages": 500}, new={"messages": 500}), [Goal()])
     assert course.ruling == "passed"
 
 

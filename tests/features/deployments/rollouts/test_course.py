@@ -6,8 +6,8 @@ from pydantic import ValidationError
 from vgd_kernel.features.deployments.rollouts.course import (
     RECALL_AFTER_S,
     START_LIMIT_S,
-    Course,
-    Look,
+    Observation,
+    RolloutState,
 )
 from vgd_kernel.features.deployments.rollouts.goals import Goal
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
@@ -26,7 +26,7 @@ SETTLED = {"is_shifted": True, "is_drained": True}
 
 def course(strategy="canary", **plan):
     plan = RolloutPlan(strategy=strategy, **plan)
-    return Course(plan=plan, base=1, sources=("in",) if plan.splits else ())
+    return RolloutState(plan=plan, base=1, sources=("in",) if plan.splits else ())
 
 
 def play(course, *looks):
@@ -41,12 +41,17 @@ def play(course, *looks):
 def test_a_good_canary_goes_through_its_shares_and_hands_the_messages_back_when_all_is_updated():
     canary = course(duration_s=30)
     looks = [
-        Look(1),
-        *[Look(10, **{**CLEAN, "new": {"messages": 200}})] * 3,
-        Look(1),
-        Look(1, is_shifted=True),
+        Observation(1),
+        *[Observation(10, **{**CLEAN, "new": {"messages": 200}})] * 3,
+        Observation(1),
+        Observation(1, is_shifted=True),
     ]
-    looks += [Look(1, is_ready=False), Look(1), Look(1, is_shifted=True), *[Look(1, **SETTLED)] * 2]
+    looks += [
+        Observation(1, is_ready=False),
+        Observation(1),
+        Observation(1, is_shifted=True),
+        *[Observation(1, **SETTLED)] * 2,
+    ]
     assert play(canary, *looks) == [
         ("judging", 10), ("judging", 25), ("judging", 50), ("handing over", 100),
         ("handing over", 100), ("updating", 100), ("updating", 100), ("returning", 0),
@@ -57,13 +62,13 @@ def test_a_good_canary_goes_through_its_shares_and_hands_the_messages_back_when_
 
 def test_time_in_which_the_metrics_are_away_does_not_count():
     canary = course(duration_s=30)
-    assert play(canary, Look(1), *[Look(5)] * 100)[-1] == ("judging", 10)
+    assert play(canary, Observation(1), *[Observation(5)] * 100)[-1] == ("judging", 10)
     assert canary.progress == 0
 
 
 def test_an_ab_test_without_a_winner_waits_for_a_person():
     test = course("ab", duration_s=10)
-    assert play(test, Look(1), *[Look(1, **CLEAN)] * 20)[-1] == ("waiting", 50)
+    assert play(test, Observation(1), *[Observation(1, **CLEAN)] * 20)[-1] == ("waiting", 50)
     assert "neither is better" in test.text(2)
     test.finish("ada")
     assert (test.phase, test.ruling) == ("handing over", "accepted")
@@ -71,7 +76,7 @@ def test_an_ab_test_without_a_winner_waits_for_a_person():
 
 def test_a_canary_that_finds_no_worker_is_switched_in_place_and_then_given_up():
     canary = course()
-    late = Look(START_LIMIT_S + 1, is_ready=False, obstacle="no worker has GPU=1")
+    late = Observation(START_LIMIT_S + 1, is_ready=False, obstacle="no worker has GPU=1")
     play(canary, late)
     assert (canary.sources, canary.phase) == ((), "starting")
     assert "no worker has GPU=1" in canary.note
@@ -81,18 +86,18 @@ def test_a_canary_that_finds_no_worker_is_switched_in_place_and_then_given_up():
 
 def test_what_a_canary_that_hangs_has_not_acknowledged_is_recalled():
     canary = course()
-    play(canary, Look(1))
+    play(canary, Observation(1))
     canary.abort("ada")
-    play(canary, Look(RECALL_AFTER_S - 1))
+    play(canary, Observation(RECALL_AFTER_S - 1))
     assert not canary.is_recalled
-    play(canary, Look(2))
+    play(canary, Observation(2))
     assert canary.is_recalled
 
 
 def test_a_course_is_the_same_after_the_store():
     canary = course(key="topic")
-    play(canary, Look(1), Look(1, **CLEAN))
-    assert Course.model_validate_json(canary.model_dump_json()) == canary
+    play(canary, Observation(1), Observation(1, **CLEAN))
+    assert RolloutState.model_validate_json(canary.model_dump_json()) == canary
 
 
 @pytest.mark.parametrize(

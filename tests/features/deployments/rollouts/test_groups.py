@@ -70,7 +70,7 @@ class Fleet(DeploymentSite):
 
 @pytest_asyncio.fixture
 async def fleet(tmp_path, monkeypatch):
-    monkeypatch.setattr(rollouts, "LOOK_EVERY_S", 0.05)
+    monkeypatch.setattr(rollouts, "POLL_S", 0.05)
     fleet = Fleet(tmp_path)
     for name in "abc":
         await fleet.add_worker(name, role="meter")

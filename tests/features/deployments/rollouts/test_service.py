@@ -64,7 +64,7 @@ class Site(DeploymentSite):
 
 @pytest_asyncio.fixture
 async def site(tmp_path, monkeypatch):
-    monkeypatch.setattr(rollouts, "LOOK_EVERY_S", 0.03)
+    monkeypatch.setattr(rollouts, "POLL_S", 0.03)
     monkeypatch.setattr(rollouts, "BASELINE_S", 0.1)
     site = Site(tmp_path)
     await site.add_worker("one", site="edge")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.features.deployments.rollouts.splitting import STATE_STAYS, splitting
+from vgd_kernel.features.deployments.rollouts.splitting import STATE_STAYS, plan_split
 from vgd_kernel.features.deployments.shifting import is_shift, side_by_side
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model import installed
@@ -34,7 +34,7 @@ def revision(entries, environment=None, **placement):
 
 
 def split(new, key="", old=None, pinned=()):
-    return splitting(old or revision(flow()), new, key, installed(), pinned)
+    return plan_split(old or revision(flow()), new, key, installed(), pinned)
 
 
 def test_a_flow_is_split_behind_its_sources_wherever_they_were_moved_or_wired():

@@ -14,7 +14,7 @@ from vgd_kernel.services.finding import ServerPlace
 
 @pytest.fixture
 def place(jp_serverapp, jp_http_port, jp_base_url, keeper, http_server_client, monkeypatch):
-    monkeypatch.setattr(service, "LOOK_EVERY_S", 0.02)
+    monkeypatch.setattr(service, "POLL_S", 0.02)
     monkeypatch.setattr(client_rollouts, "FOLLOW_EVERY_S", 0.02)
     url = f"http://127.0.0.1:{jp_http_port}{jp_base_url}"
     return ServerPlace(url, jp_serverapp.identity_provider.token)

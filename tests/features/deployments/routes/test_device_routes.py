@@ -6,13 +6,13 @@ from functools import partial
 import rest_server
 from waiting import until
 
-from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.home import DataDirectory
 
 DEVICE = "/devices/{name}"
 
 
 async def test_a_device_is_listed_and_labeled(call, vgd, tmp_path, monkeypatch, request):
-    home = Home.open(tmp_path / "here", tmp_path / "key")
+    home = DataDirectory.open(tmp_path / "here", tmp_path / "key")
     request.addfinalizer(home.close)
     options = partial(rest_server.WorkerOptions, labels={"role": "meter"}, home=home)
     monkeypatch.setattr(rest_server, "WorkerOptions", options)

@@ -9,21 +9,21 @@ from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.features.deployments.wires.frames import Data, Open, read_by_receiver, write
-from vgd_kernel.features.deployments.wires.inlet import Ended, Handled, Inlet, Reply, Said, Take
+from vgd_kernel.features.deployments.wires.inlet import Ended, Handled, Inlet, Received, Reply, Take
 from vgd_kernel.features.deployments.wires.outlet import Outlet
 from vgd_kernel.features.deployments.wires.outlet_events import (
+    Backpressure,
     Batch,
     Begin,
     Bounds,
     Connected,
     Disconnected,
-    Given,
-    Lost,
-    Press,
+    Enqueued,
+    Loss,
     Retry,
     Secured,
     Send,
-    Settled,
+    SettledUpTo,
     Sync,
     Synced,
 )
@@ -82,12 +82,12 @@ class World:
             case Sync():
                 assert not self.disk_work
                 self.disk_work.append(effect)
-            case Lost():
+            case Loss():
                 self.lost.append(effect)
-            case Press(full):
+            case Backpressure(full):
                 assert full != self.pressed
                 self.pressed = full
-            case Settled(upto) | Secured(upto) if self.outlet.policy == "wait":
+            case SettledUpTo(upto) | Secured(upto) if self.outlet.policy == "wait":
                 gone = {int(data) for lost in self.lost for (data,) in lost.parcels}
                 if isinstance(effect, Secured):
                     gone |= self.disk.keys()
@@ -98,7 +98,7 @@ class World:
     def give(self, count):
         first = self.given + 1
         self.given += count
-        self.tell(Given([parcel(number) for number in range(first, first + count)]))
+        self.tell(Enqueued([parcel(number) for number in range(first, first + count)]))
 
     def connect(self, which=0):
         self.connection += 1
@@ -117,7 +117,7 @@ class World:
         if self.there:
             frame, parcels = self.there.popleft()
             route = b"%d" % self.connection
-            self.receive(self.receiver.inlet.handle(Said(route, frame)), parcels)
+            self.receive(self.receiver.inlet.handle(Received(route, frame)), parcels)
 
     def receive(self, effects, parcels=()):
         for effect in effects:
@@ -264,9 +264,9 @@ def test_data_frames_of_release_0_2_and_of_today_are_read_by_both():
 
     assert msgspec.msgpack.decode(write(Data(1, 5, 2, 4)), type=OldData) == OldData(1, 5, 2)
     inlet = Inlet("life")
-    inlet.handle(Said(b"", Open(1, "wire", "0", 1, "old", 1)))
+    inlet.handle(Received(b"", Open(1, "wire", "0", 1, "old", 1)))
     frame = read_by_receiver(msgspec.msgpack.encode(OldData(1, 5, 2)))
-    assert inlet.handle(Said(b"", frame)) == [Take("0", "old", 0, 6)]
+    assert inlet.handle(Received(b"", frame)) == [Take("0", "old", 0, 6)]
 
 
 def test_after_a_death_a_thousand_suspects_need_no_thousand_round_trips():

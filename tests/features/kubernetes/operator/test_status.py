@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from vgd_kernel.features.deployments.planner import Ask, Seat, plan
+from vgd_kernel.features.deployments.planner import Candidate, Requirements, plan
 from vgd_kernel.features.kubernetes.operator.needs import Needs
 from vgd_kernel.features.kubernetes.operator.status import (
     Condition,
@@ -84,8 +84,8 @@ def test_without_the_server_readiness_is_unknown_and_the_rest_stays():
 
 
 def test_a_flow_whose_image_lacks_packages_is_told_to_set_the_image():
-    ask = Ask("a", "a", modules=frozenset({"pandas"}))
-    reason = plan([ask], [Seat("0", "flow-a-0")], {}).waiting["a"]
+    ask = Requirements("a", "a", modules=frozenset({"pandas"}))
+    reason = plan([ask], [Candidate("0", "flow-a-0")], {}).waiting["a"]
     seen = replace(WELL, deployment={**DEPLOYMENT, "state": "waiting", "reason": reason})
     ready = after(seen)["status"]["conditions"][1]
     assert ready["reason"] == "MissingPackages"

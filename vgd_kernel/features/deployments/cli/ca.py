@@ -79,25 +79,27 @@ def run(arguments: argparse.Namespace) -> int:
             join(arguments.invitation, identity_folder(settings), mesh=settings.mesh)
         )
         text = f"this machine is the {joined.peer} ({joined.folder})"
-        _say(arguments, {"identity": str(joined.folder), "uri": joined.peer.uri}, text)
+        _print_result(arguments, {"identity": str(joined.folder), "uri": joined.peer.uri}, text)
         return 0
     if arguments.part == "init":
         authority = Authority.create(folder, domain=arguments.domain)
         name = re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname()).strip("-._")[:63] or "server"
         identity = authority.issue(name, "server", identity_folder(settings))
-        done = (
+        message = (
             f"Created the certificate authority in {folder}. This machine is the {identity.peer}.\n"
         )
-        done += (
+        message += (
             "Start the server with VGD_LISTEN=ADDRESS, then run `vgd ca token NAME` to add a "
             "machine."
         )
-        _say(arguments, {"authority": str(folder), "identity": str(identity.folder)}, done)
+        _print_result(
+            arguments, {"authority": str(folder), "identity": str(identity.folder)}, message
+        )
         return 0
     authority = Authority(folder)
     match arguments.part:
         case "issue":
-            made = authority.issue(
+            issued = authority.issue(
                 arguments.name,
                 arguments.role,
                 arguments.out or Path(arguments.name),
@@ -105,10 +107,10 @@ def run(arguments: argparse.Namespace) -> int:
                 lifetime_s=arguments.days * 24 * HOUR_S,
             )
             text = (
-                f"{made.folder} contains the identity of the {made.peer}. Copy it to that machine "
+                f"{issued.folder} contains the identity of the {issued.peer}. Copy it to that machine "
                 "and set VGD_IDENTITY to its path."
             )
-            _say(arguments, {"identity": str(made.folder), "uri": made.peer.uri}, text)
+            _print_result(arguments, {"identity": str(issued.folder), "uri": issued.peer.uri}, text)
         case "token":
             if not authority.address:
                 raise PlatformError(
@@ -125,7 +127,7 @@ def run(arguments: argparse.Namespace) -> int:
             authority.wait_until_shared()
             invitation = f"{secret}@{authority.address}"
             command = "vgd worker --join" if arguments.role == "worker" else "vgd ca join"
-            _say(arguments, {"token": invitation}, f"{command} {invitation}")
+            _print_result(arguments, {"token": invitation}, f"{command} {invitation}")
         case "tokens":
             tokens = [
                 {
@@ -145,11 +147,11 @@ def run(arguments: argparse.Namespace) -> int:
             authority.revoke_invitation(arguments.id)
             authority.wait_until_shared()
             text = f"Revoked token {arguments.id}. The machines that it admitted stay members."
-            _say(arguments, {"revoked": 1}, text)
+            _print_result(arguments, {"revoked": 1}, text)
         case "revoke":
             count = authority.revoke(arguments.name)
             authority.wait_until_shared()
-            _say(arguments, {"revoked": count}, f"revoked {count} for {arguments.name}")
+            _print_result(arguments, {"revoked": count}, f"revoked {count} for {arguments.name}")
         case "list":
             now_s = time.time()
             rows = [
@@ -174,5 +176,5 @@ def _date(time_s: float) -> str:
         return "never"
 
 
-def _say(arguments: argparse.Namespace, data: dict[str, str | int], text: str) -> None:
+def _print_result(arguments: argparse.Namespace, data: dict[str, str | int], text: str) -> None:
     print(json.dumps(data) if arguments.json else text)

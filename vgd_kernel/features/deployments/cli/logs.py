@@ -42,15 +42,15 @@ def run(arguments: argparse.Namespace) -> int:
     with server() as client:
         while True:
             if arguments.messages:
-                found = client.messages(arguments.name, after=after, wait_s=wait_s, numbers=numbers)
-                lines = found["messages"]
+                page = client.messages(arguments.name, after=after, wait_s=wait_s, numbers=numbers)
+                lines = page["messages"]
             else:
-                found = client.logs(arguments.name, after=after, wait_s=wait_s)
-                lines = found["logs"]
+                page = client.logs(arguments.name, after=after, wait_s=wait_s)
+                lines = page["logs"]
             for line in lines:
                 text = json.dumps(line, ensure_ascii=False) if arguments.json else _format(line)
                 say(text)
-            after, wait_s = found["next"], FOLLOW_S
+            after, wait_s = page["next"], FOLLOW_S
             if not arguments.follow:
                 return 0
 

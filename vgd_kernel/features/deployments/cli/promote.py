@@ -70,7 +70,7 @@ def run(arguments: argparse.Namespace) -> int:
             return 2
         if arguments.dry_run:
             return 0
-        if not (arguments.yes or _agrees(promotion["target"])):
+        if not (arguments.yes or _confirm(promotion["target"])):
             say("vgd: nothing was promoted. Answer y, or pass --yes.", error=True)
             return 2
         staged = client.promote(
@@ -81,7 +81,7 @@ def run(arguments: argparse.Namespace) -> int:
         return report(client, staged, arguments)
 
 
-def _agrees(target: str) -> bool:
+def _confirm(target: str) -> bool:
     if not sys.stdin.isatty():
         return False
     try:

@@ -38,7 +38,9 @@ def run(arguments: argparse.Namespace) -> int:
             rows = client.deployments()
             columns = ("name", "revision", "state", "worker", "reason")
             if not arguments.json:
-                rows = [shown(row) for found in rows for row in (found, *_parts(found))]
+                rows = [
+                    shown(row) for deployment in rows for row in (deployment, *_parts(deployment))
+                ]
     print_rows(rows, columns, as_json=arguments.json)
     return 0
 

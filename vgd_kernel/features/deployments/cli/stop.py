@@ -24,9 +24,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Stop the deployment and print its status."""
     with server() as client:
-        found = client.stop(arguments.name)
+        deployment = client.stop(arguments.name)
         if arguments.remove:
             client.remove(arguments.name)
-            found = {**found, "state": "removed"}
-    print_rows([found], ("name", "revision", "state"), as_json=arguments.json)
+            deployment = {**deployment, "state": "removed"}
+    print_rows([deployment], ("name", "revision", "state"), as_json=arguments.json)
     return 0

@@ -21,7 +21,7 @@ from vgd_kernel.model.errors import FlowError, PlatformError
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.uplink.dialing import Proxy
-    from vgd_kernel.features.deployments.worker.home import Home
+    from vgd_kernel.features.deployments.worker.home import DataDirectory
     from vgd_kernel.services.security.identity import Identity
 
 NAME = "worker"
@@ -170,13 +170,13 @@ def run(arguments: argparse.Namespace) -> int:
 
         proxy = proxy_of(arguments, read_settings(Path.cwd()))
         return install(arguments, lambda: _find_cluster(arguments, proxy)[1] is not None)
-    return _work(arguments, labels, resources)
+    return _run_worker(arguments, labels, resources)
 
 
-def _work(
+def _run_worker(
     arguments: argparse.Namespace, labels: dict[str, str], resources: dict[str, float]
 ) -> int:
-    from vgd_kernel.features.deployments.worker.restarting import Restart
+    from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
     from vgd_kernel.services.discretion import print_no_secrets
     from vgd_kernel.services.telemetry.logs import json_handler
     from vgd_kernel.settings import (
@@ -191,7 +191,7 @@ def _work(
     settings = read_settings(Path.cwd())
     proxy = proxy_of(arguments, settings)
     can_restart = arguments.own_process and not arguments.embedded
-    restart = Restart(whole_environment()) if can_restart else None
+    restart = ProcessRestart(whole_environment()) if can_restart else None
     drop_secret_variables()
     telemetry = settings.telemetry
     if telemetry.log_format == "json":
@@ -201,7 +201,7 @@ def _work(
             level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s"
         )
     scheduler, identity = _find_cluster(arguments, proxy)
-    home = _open_home(arguments, scheduler, identity)
+    home = _open_data_directory(arguments, scheduler, identity)
     for part in parts("worker_launch") if home and restart else ():
         part.launch(home, restart)  # it may start another version, so the slow imports follow
 
@@ -269,11 +269,11 @@ def _wire_logs(arguments: argparse.Namespace, scheduler: str, identity: Identity
     return wire_logs_folder(workers, scheduler, used_identity(scheduler, identity))
 
 
-def _open_home(
+def _open_data_directory(
     arguments: argparse.Namespace, scheduler: str, identity: Identity | None
-) -> Home | None:
+) -> DataDirectory | None:
     """Open the worker's data directory. The same command line always gets the same folder."""
-    from vgd_kernel.features.deployments.worker.home import Home, digest, home_folder
+    from vgd_kernel.features.deployments.worker.home import DataDirectory, digest, home_folder
     from vgd_kernel.features.deployments.worker.worker_options import used_identity
 
     if arguments.embedded or arguments.ephemeral:
@@ -286,7 +286,7 @@ def _open_home(
     secrets = _secrets_folder()
     try:
         folder = home_folder(secrets.parent / "workers", cluster, name)
-        return Home.open(folder, secrets / "worker.key")
+        return DataDirectory.open(folder, secrets / "worker.key")
     except PlatformError as error:
         logger.warning("%s Until then, flows do not start here without a server.", error)
         return None
@@ -305,10 +305,12 @@ def _find_cluster(
         from vgd_kernel.features.deployments.joining import join
         from vgd_kernel.services.security.identity import Identity
 
-        joining = partial(join, arguments.join, folder, mesh=mesh, host=arguments.host, proxy=proxy)
-        identity = asyncio.run(joining(name=arguments.name)) if arguments.join else Identity(folder)
-    known = folder / "scheduler"
-    scheduler = arguments.scheduler or (known.read_text("utf-8") if known.exists() else "")
+        enroll = partial(join, arguments.join, folder, mesh=mesh, host=arguments.host, proxy=proxy)
+        identity = asyncio.run(enroll(name=arguments.name)) if arguments.join else Identity(folder)
+    scheduler_file = folder / "scheduler"
+    scheduler = arguments.scheduler or (
+        scheduler_file.read_text("utf-8") if scheduler_file.exists() else ""
+    )
     can_find = identity is not None and mesh.mesh != "off" and (mesh.mdns or mesh.bootstrap)
     if not scheduler and not can_find:
         raise FlowError(

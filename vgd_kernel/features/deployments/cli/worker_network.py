@@ -40,17 +40,17 @@ def with_network(
 
     cluster, mesh = settings.cluster, settings.mesh
     identity = used_identity(options.scheduler, options.identity)
-    doors = identity.doors if identity else []
+    join_addresses = identity.doors if identity else []
     dial_out = "on" if arguments.dial_out else cluster.dial_out
     metered = arguments.metered or cluster.metered
-    if metered or (proxy and not proxy.is_fallback) or any(map(is_url, doors)):
+    if metered or (proxy and not proxy.is_fallback) or any(map(is_url, join_addresses)):
         if dial_out == "off":
             raise FlowError(
                 "A worker with a metered link or a proxy has to dial out, but VGD_DIAL_OUT is off. "
                 "Remove that setting."
             )
         dial_out = "on"
-    if dial_out == "on" and not doors:
+    if dial_out == "on" and not join_addresses:
         raise FlowError(
             "This worker cannot dial out, because it has not joined a server. Pass --join with a "
             "token from `vgd ca token`."

@@ -46,17 +46,18 @@ def status(arguments: argparse.Namespace, workers: Path) -> int:
 def _print(report: Report) -> None:
     if report["is_running"]:
         say(
-            f"{report['name']} has been running since {_when(report['started'])}, pid "
+            f"{report['name']} has been running since {_format_time(report['started'])}, pid "
             f"{report['pid']}"
         )
     else:
-        say(f"{report['name']} is not running; last report: {_when(report['written'])}")
+        say(f"{report['name']} is not running; last report: {_format_time(report['written'])}")
     until = report["certificate_until"]
     facts = {
-        "server": _heard(report),
+        "server": _last_contact(report),
         "address": report["address"],
         "labels": describe_labels(report["labels"]),
-        "certificate": until and f"{'until' if until > time.time() else 'expired'} {_when(until)}",
+        "certificate": until
+        and f"{'until' if until > time.time() else 'expired'} {_format_time(until)}",
         "home": report["home"],
     }
     for title, text in (*facts.items(), *(("problem", text) for text in report["problems"])):
@@ -72,13 +73,13 @@ def _print(report: Report) -> None:
             say(f"{flow['name']}: {problem}")
 
 
-def _heard(report: Report) -> str:
-    heard = report["heard"]
-    if heard is None:
+def _last_contact(report: Report) -> str:
+    contact = report["heard"]
+    if contact is None:
         return f"no contact yet; looking for {report['scheduler'] or 'one nearby'}"
     if report["is_running"] and not report["is_alone"]:
-        return f"{heard['server']}, connected"
-    return f"{heard['server']}, last seen {_when(heard['at'])}"
+        return f"{contact['server']}, connected"
+    return f"{contact['server']}, last seen {_format_time(contact['at'])}"
 
 
 def _row(flow: Report, *, is_running: bool) -> dict[str, Any]:
@@ -89,12 +90,12 @@ def _row(flow: Report, *, is_running: bool) -> dict[str, Any]:
         "flow": flow["name"],
         "revision": flow["revision"],
         "state": state if is_running else "stopped",
-        "since": _when(flow["since"]) if is_running else "",
+        "since": _format_time(flow["since"]) if is_running else "",
         "offline behavior": WHEN_ALONE[flow["when_alone"]],
     }
 
 
-def _when(time_s: float) -> str:
+def _format_time(time_s: float) -> str:
     """Format a timestamp in local time, with its distance from now."""
     span = format_duration(abs(time.time() - time_s))
     moment = local_time(time_s)

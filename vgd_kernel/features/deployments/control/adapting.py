@@ -23,14 +23,14 @@ from vgd_kernel.features.deployments.vitals import BEAT_S, Vitals
 logger = logging.getLogger(__name__)
 
 
-async def adapt(cluster: Cluster, controller: Controller, scaler: Scaler) -> None:
+async def autoscale(cluster: Cluster, controller: Controller, scaler: Scaler) -> None:
     """Evaluate the workers' load once per heartbeat, until canceled."""
     while True:
         await asyncio.sleep(BEAT_S)
         step = scaler.look(_readings(controller), time.monotonic())
         if step is not None:
             logger.info("Workers in the built-in cluster: %s", step)
-            _carry_out(step, cluster, controller)
+            _apply(step, cluster, controller)
 
 
 def _readings(controller: Controller) -> list[Reading]:
@@ -46,7 +46,7 @@ def _readings(controller: Controller) -> list[Reading]:
     return readings
 
 
-def _carry_out(step: Step, cluster: Cluster, controller: Controller) -> None:
+def _apply(step: Step, cluster: Cluster, controller: Controller) -> None:
     match step:
         case Grow():
             cluster.grow()

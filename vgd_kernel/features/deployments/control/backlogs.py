@@ -19,8 +19,8 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from vgd_kernel.features.deployments.control.catalogue import Catalogue
-from vgd_kernel.features.deployments.control.journals import JournalBook
+from vgd_kernel.features.deployments.control.catalogue import Catalog
+from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import receivers_of
 from vgd_kernel.features.deployments.copies import copy_id, deployment_of, replica_of
@@ -34,10 +34,10 @@ from vgd_kernel.services.cluster.card import WorkerCard
 
 Json = dict[str, Any]
 
-LOOK_S = 1.0
+POLL_S = 1.0
 """The interval for polling a worker."""
 
-BUSY_LOOK_S = 0.05
+BUSY_POLL_S = 0.05
 """The interval while one of its backlogs is being sent, because a wire may be waiting for it."""
 
 ADOPTION_S = 10.0
@@ -79,7 +79,7 @@ async def _no_queue(deployment: str, messages: list[Json]) -> bool:
     return False
 
 
-class BacklogBook:
+class BacklogTracker:
     """The server's view of the workers' wire logs. Call it only on the server's loop.
 
     Attributes:
@@ -90,9 +90,9 @@ class BacklogBook:
 
     def __init__(
         self,
-        catalogue: Catalogue,
+        catalogue: Catalog,
         machine: PlacementMachine,
-        journals: JournalBook,
+        journals: Journals,
         on_show: Callable[[str], None],
     ) -> None:
         """``on_show`` is called with the name of a deployment whose `faults` changed."""
@@ -123,15 +123,15 @@ class BacklogBook:
             while True:
                 await may_order()
                 if await self.look(link):
-                    await asyncio.sleep(LOOK_S if link.card.uplink else BUSY_LOOK_S)
+                    await asyncio.sleep(POLL_S if link.card.uplink else BUSY_POLL_S)
                 else:
-                    is_empty = not any(log.count for _, log in self._on(address))
-                    await link.rest(LOOK_S, until_report=is_empty)
+                    is_empty = not any(log.count for _, log in self._logs_on(address))
+                    await link.rest(POLL_S, until_report=is_empty)
         finally:
             if disk := self._disks.pop(address, ""):
                 self._orphaned[disk] = time.monotonic()
             self._locks.pop(address, None)
-            for _, log in self._on(address):
+            for _, log in self._logs_on(address):
                 log.lost_s = time.monotonic()
             self._reported.pop(address, None)
             self._announce()
@@ -160,23 +160,23 @@ class BacklogBook:
         address = link.card.address
         try:
             async with self._locks[address]:
-                known = {name for name, log in self._on(address) if log.is_backlog}
-                has_stored = await self._ask(link, self._orders(address) | {"adopt": adopt})
-                backlogs = {name: log for name, log in self._on(address) if log.is_backlog}
-                if backlogs.keys() - known:
-                    has_stored |= await self._ask(link, self._orders(address))
+                previous = {name for name, log in self._logs_on(address) if log.is_backlog}
+                has_stored = await self._request(link, self._orders(address) | {"adopt": adopt})
+                backlogs = {name: log for name, log in self._logs_on(address) if log.is_backlog}
+                if backlogs.keys() - previous:
+                    has_stored |= await self._request(link, self._orders(address))
         except (VgdError, sqlite3.Error) as error:
             logger.debug("Postponing the backlogs of %s: %s", link.card.name, error)
             return False
         now_s = time.monotonic()
         return has_stored or any(
-            log.is_connected or now_s - log.since_s < LOOK_S for log in backlogs.values()
+            log.is_connected or now_s - log.since_s < POLL_S for log in backlogs.values()
         )
 
-    async def _ask(self, link: Link, orders: Json) -> bool:
+    async def _request(self, link: Link, orders: Json) -> bool:
         """Make one request; return whether dead letters were stored."""
         report = await link.request("backlogs", **orders)
-        self._hear(link.card, report)
+        self._apply_report(link.card, report)
         for loss in report["losses"]:
             await self._note_loss(loss)
         stored = {}
@@ -187,7 +187,7 @@ class BacklogBook:
                 text = f"{len(page['messages']):,} messages are in the dead-letter queue"
                 self._note(log.deployment, f"{text}: {orders['dead'][name]}")
         if stored:
-            await self._ask(link, {"stored": stored})
+            await self._request(link, {"stored": stored})
         return bool(stored)
 
     async def _note_loss(self, loss: Json) -> None:
@@ -203,15 +203,15 @@ class BacklogBook:
         if (journal := self._journals.get(deployment)) is not None:
             journal.note(text, level="warn")
 
-    def _on(self, address: str) -> list[tuple[str, _Log]]:
+    def _logs_on(self, address: str) -> list[tuple[str, _Log]]:
         logs = ((n, self._logs[n]) for n in self._reported.get(address, ()) if n in self._logs)
         return [(n, log) for n, log in logs if log.worker.address == address and not log.lost_s]
 
-    def _hear(self, card: WorkerCard, report: Json) -> None:
+    def _apply_report(self, card: WorkerCard, report: Json) -> None:
         disk, now_s = report["disk"], time.monotonic()
         self._disks[card.address] = disk
         before = {row["log"]: self._logs.get(row["log"]) for row in report["logs"]}
-        for name, _ in self._on(card.address):
+        for name, _ in self._logs_on(card.address):
             del self._logs[name]
         for name in (*report["own"], *self._stranded.get(disk, set()) - set(report["others"])):
             if (log := self._logs.get(name)) is not None and log.lost_s is not None:
@@ -227,7 +227,7 @@ class BacklogBook:
             )  # fmt: skip
         # Wires wait for backlogs. Other changes are batched, because each scans every log.
         has_backlogs = self._ahead or any(row["is_backlog"] for row in report["logs"])
-        if has_backlogs or not card.uplink or now_s - self._announced_s > LOOK_S / 2:
+        if has_backlogs or not card.uplink or now_s - self._announced_s > POLL_S / 2:
             self._announce()
 
     def _announce(self) -> None:
@@ -278,7 +278,7 @@ class BacklogBook:
         moved = (new for new in crossings if (new.source, new.port, new.targets) == ends)
         return next((new for new in crossings if new.id == old.id), None) or next(moved, None)
 
-    def _before(self, deployment: str, replica: int, crossing_id: str) -> list[_Log]:
+    def _backlogs_for(self, deployment: str, replica: int, crossing_id: str) -> list[_Log]:
         """Return the backlogs that one replica has left for a wire."""
         return [
             log
@@ -291,7 +291,7 @@ class BacklogBook:
     def _orders(self, address: str) -> Json:
         """Return the instructions for a worker's backlogs; see `tend_backlogs`."""
         orders: Json = {"routes": {}, "dead": {}, "discard": []}
-        for name, log in self._on(address):
+        for name, log in self._logs_on(address):
             item = self._machine.items.get(log.deployment)
             if not log.is_backlog:
                 continue
@@ -304,7 +304,7 @@ class BacklogBook:
                 copy = copy_id(log.deployment, crossing.origin, log.replica)
                 split = self._catalogue.get(log.deployment).split
                 peers = receivers_of(copy, item, crossing, self._machine.workers, split)
-                others = self._before(log.deployment, log.replica, crossing.id)
+                others = self._backlogs_for(log.deployment, log.replica, crossing.id)
                 is_next = all(other.epoch >= log.epoch for other in others)
                 orders["routes"][name] = f"{log.deployment}/{crossing.id}", peers if is_next else []
             elif item.phase not in ("settling", "starting", "updating"):
@@ -321,7 +321,7 @@ class BacklogBook:
             return wiring
         ways = []
         for out in wiring["out"]:
-            before = self._before(name, replica, out["crossing"]["id"])
+            before = self._backlogs_for(name, replica, out["crossing"]["id"])
             ways.append({
                 **out,
                 "peers": [None] * len(out["peers"]) if before else out["peers"],
@@ -334,7 +334,7 @@ class BacklogBook:
 
     def waiting(self, name: str) -> int:
         """Return how many messages of a deployment wait in logs, as last reported."""
-        return sum(log.count for log in self._of(name) if _is_waiting(log))
+        return sum(log.count for log in self._logs_of(name) if _is_waiting(log))
 
     def waiting_by_worker(self) -> Counter[str]:
         """Return how many messages wait in the logs of each worker, by its name."""
@@ -343,14 +343,14 @@ class BacklogBook:
             counts[log.worker.name] += log.count
         return counts
 
-    def _of(self, name: str) -> list[_Log]:
+    def _logs_of(self, name: str) -> list[_Log]:
         logs = self._logs.values()
         return [log for log in logs if log.deployment == name and self._is_current(log)]
 
     def faults(self, name: str) -> list[Fault]:
         """Return a deployment's faults for messages that are waiting or were lost."""
         counts: Counter[tuple[str, str]] = Counter()
-        for log in self._of(name):
+        for log in self._logs_of(name):
             if log.count and _is_waiting(log):
                 kind = "lost" if log.lost_s else "wire" if self._successor(log) else "dead"
                 counts[kind, log.worker.name] += log.count

@@ -11,7 +11,7 @@ from vgd_kernel.features.deployments.control.client_ids import (
     MqttClient,
     clients_of,
     conflicts,
-    names_client,
+    has_client_id,
 )
 from vgd_kernel.features.deployments.copies import Part, Staging
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
@@ -34,7 +34,7 @@ from vgd_kernel.services.store import Store
 
 
 @dataclass(frozen=True, slots=True)
-class Known:
+class DeploymentSpec:
     """A deployment and the structure of its newest revision.
 
     Attributes:
@@ -64,20 +64,20 @@ class Known:
     tables: frozenset[str] = frozenset()
 
 
-class Catalogue:
+class Catalog:
     """The deployments by name, reloaded from the store when they change.
 
     Attributes:
         splits: The traffic splits of running canaries; they take effect at the next `refresh`.
         stagings: The same for rollouts in waves.
-        describe_sandbox: Returns `Known.sandbox`; called in a thread.
+        describe_sandbox: Returns `DeploymentSpec.sandbox`; called in a thread.
         types_of: Returns the node types of a revision; called in a thread.
         on_split: Called with the name of a deployment with a canary after it is reloaded.
     """
 
     def __init__(self, store: Store) -> None:
         self._store = store
-        self._known: dict[str, Known] = {}
+        self._specs: dict[str, DeploymentSpec] = {}
         self.splits: dict[str, Split] = {}
         self.stagings: dict[str, Staging] = {}
         self.describe_sandbox: Callable[[Revision], Mapping[str, Any]] = lambda revision: {}
@@ -89,17 +89,17 @@ class Catalogue:
         for row in await asyncio.to_thread(self._store[DeploymentTable].all):
             await self.refresh(row.name)
 
-    async def refresh(self, name: str) -> Known:
+    async def refresh(self, name: str) -> DeploymentSpec:
         """Reload a deployment; raise `UnknownDeploymentError` if it is not in the store."""
-        known = await asyncio.to_thread(self._read, name)
-        if known is None:
+        spec = await asyncio.to_thread(self._read, name)
+        if spec is None:
             raise self._unknown(name)
-        self._known[name] = known
-        if known.split is not None:
+        self._specs[name] = spec
+        if spec.split is not None:
             self.on_split(name)
-        return known
+        return spec
 
-    def _read(self, name: str) -> Known | None:
+    def _read(self, name: str) -> DeploymentSpec | None:
         row = self._store[DeploymentTable].get(name)
         revision = (
             None if row is None else self._store[DeploymentTable].revision(name, row.revision)
@@ -109,27 +109,27 @@ class Catalogue:
         split = self.splits.get(name)
         stable = split and self._store[DeploymentTable].revision(name, split.stable)
         types = self.types_of(revision)
-        known = (
+        spec = (
             _with_canary(row, stable, revision, split, types)
             if split and stable
             else shape(row, revision, types)
         )
         staging = self.stagings.get(name)
         if staging and (base := self._store[DeploymentTable].revision(name, staging.base)):
-            known = _in_waves(known, base, staging)
-        clients, sandbox = _mqtt_clients(known, revision), self.describe_sandbox(revision)
+            spec = _in_waves(spec, base, staging)
+        clients, sandbox = _mqtt_clients(spec, revision), self.describe_sandbox(revision)
         nodes = (entry for entry in revision.flow if has_type(entry, "table"))
         tables = frozenset(str(it.get("table", DEFAULT_TABLE)).strip().lower() for it in nodes)
         return replace(
-            known, origin=revision.origin, mqtt_clients=clients, sandbox=sandbox, tables=tables
+            spec, origin=revision.origin, mqtt_clients=clients, sandbox=sandbox, tables=tables
         )
 
     def warnings(self, name: str) -> list[str]:
         """Return the conflicts of a deployment with itself and with the others that are to run."""
         clients = {
-            other: known.mqtt_clients
-            for other, known in self._known.items()
-            if other == name or known.row.desired == "running"
+            other: spec.mqtt_clients
+            for other, spec in self._specs.items()
+            if other == name or spec.row.desired == "running"
         }
         return conflicts(name, clients)
 
@@ -139,14 +139,14 @@ class Catalogue:
         Raises:
             UnknownDeploymentError: The partition is gone: its order was overtaken.
         """
-        known = self._known.get(revision.deployment)
-        parts = known.parts if known is not None and known.split else ()
-        if known and any((part.name, part.revision) == (name, revision.number) for part in parts):
-            return known.flows[name], known.crossings
-        whole = cut(revision.flow, revision.placement)
-        for part in whole.partitions:
+        spec = self._specs.get(revision.deployment)
+        parts = spec.parts if spec is not None and spec.split else ()
+        if spec and any((part.name, part.revision) == (name, revision.number) for part in parts):
+            return spec.flows[name], spec.crossings
+        layout = cut(revision.flow, revision.placement)
+        for part in layout.partitions:
             if part.name == name:
-                return part.entries, whole.crossings
+                return part.entries, layout.crossings
         raise UnknownDeploymentError(
             f'Revision {revision.number} of "{revision.deployment}" no longer has a partition '
             f'"{name}". The request belongs to an earlier rollout.'
@@ -154,67 +154,69 @@ class Catalogue:
 
     def forget(self, name: str) -> None:
         """Drop a deployment that was removed."""
-        del self._known[name]
+        del self._specs[name]
         self.splits.pop(name, None)
         self.stagings.pop(name, None)
 
-    def get(self, name: str) -> Known:
+    def get(self, name: str) -> DeploymentSpec:
         """Return a deployment; raise `UnknownDeploymentError` if it does not exist."""
-        known = self._known.get(name)
-        if known is None:
+        spec = self._specs.get(name)
+        if spec is None:
             raise self._unknown(name)
-        return known
+        return spec
 
     def __contains__(self, name: str) -> bool:
-        return name in self._known
+        return name in self._specs
 
     def __iter__(self) -> Iterator[str]:
         """Iterate over the names, in order."""
-        return iter(sorted(self._known))
+        return iter(sorted(self._specs))
 
     def _unknown(self, name: str) -> UnknownDeploymentError:
-        names = ", ".join(sorted(self._known)[:8]) or "none yet"
+        names = ", ".join(sorted(self._specs)[:8]) or "none yet"
         return UnknownDeploymentError(
             f'Deployment "{name}" was not found. Available deployments: {names}. Check the name, '
             "or deploy it first."
         )
 
 
-def shape(row: Deployment, revision: Revision, types: Registry | None = None) -> Known:
+def shape(row: Deployment, revision: Revision, types: Registry | None = None) -> DeploymentSpec:
     """Return a deployment with the parts of a revision."""
     return _shape(row, revision.placement, cut(revision.flow, revision.placement), types)
 
 
 def _with_canary(
     row: Deployment, stable: Revision, newest: Revision, split: Split, types: Registry
-) -> Known:
+) -> DeploymentSpec:
     """Return a deployment with the parts of two revisions; the canary has as many replicas."""
     cuts = (cut(revision.flow, revision.placement) for revision in (stable, newest))
     both = side_by_side(next(cuts), next(cuts), split.sources, newest.number)
     twins = {canary_partition(newest.number, name): n for name, n in row.replicas.items()}
-    known = _shape(replace(row, replicas={**row.replicas, **twins}), newest.placement, both, types)
+    spec = _shape(replace(row, replicas={**row.replicas, **twins}), newest.placement, both, types)
     parts = tuple(
         replace(part, revision=newest.number)
         if is_canary_partition(part.name)
         else replace(part, revision=stable.number, is_shifted=True)
-        for part in known.parts
+        for part in spec.parts
     )
     flows = {part.name: part.entries for part in both.partitions}
-    return replace(known, row=row, parts=parts, split=split, flows=flows)
+    return replace(spec, row=row, parts=parts, split=split, flows=flows)
 
 
-def _in_waves(known: Known, base: Revision, staging: Staging) -> Known:
+def _in_waves(spec: DeploymentSpec, base: Revision, staging: Staging) -> DeploymentSpec:
     labels = {p.name: p.placement.labels for p in cut(base.flow, base.placement).partitions}
     parts = (
         replace(part, staging=staging, base_labels=labels[part.name])
         if part.placement.each
         else part
-        for part in known.parts
+        for part in spec.parts
     )
-    return replace(known, parts=tuple(parts))
+    return replace(spec, parts=tuple(parts))
 
 
-def _shape(row: Deployment, placement: Placement, found: Cut, types: Registry | None) -> Known:
+def _shape(
+    row: Deployment, placement: Placement, layout: Cut, types: Registry | None
+) -> DeploymentSpec:
     parts = tuple(
         Part(
             part.name,
@@ -226,33 +228,33 @@ def _shape(row: Deployment, placement: Placement, found: Cut, types: Registry | 
             ),
             has_environment=bool(declarations(part.entries)),
         )
-        for part in found.partitions
+        for part in layout.partitions
     )
     homes: dict[str, tuple[str, ...]] = {}
     if len(parts) > 1:
-        hidden = {crossing.id for crossing in found.crossings}
-        for part in found.partitions:
+        hidden = {crossing.id for crossing in layout.crossings}
+        for part in layout.partitions:
             for entry in part.entries:
                 if entry["id"] not in hidden:
                     homes[entry["id"]] = (*homes.get(entry["id"], ()), part.name)
-    return Known(row, placement, parts, found.crossings, homes)
+    return DeploymentSpec(row, placement, parts, layout.crossings, homes)
 
 
-def _mqtt_clients(known: Known, revision: Revision) -> tuple[MqttClient, ...]:
-    if not names_client(revision.flow):
+def _mqtt_clients(spec: DeploymentSpec, revision: Revision) -> tuple[MqttClient, ...]:
+    if not has_client_id(revision.flow):
         return ()
-    flows = known.flows or {
+    flows = spec.flows or {
         part.name: part.entries for part in cut(revision.flow, revision.placement).partitions
     }
     shared = {k: v for k, v in revision.environment.items() if k not in revision.devices.variables}
     return tuple(
         replace(client, is_on_each_device=part.placement.each)
-        for part in known.parts
+        for part in spec.parts
         for client in clients_of(flows[part.name], shared, part.name, part.placement.replicas)
     )
 
 
-def check_placing(flow: list[Entry], placement: Placement, replicas: Mapping[str, int]) -> int:
+def check_placement(flow: list[Entry], placement: Placement, replicas: Mapping[str, int]) -> int:
     """Validate a flow's placement, given the replica counts of scaled partitions.
 
     Returns:
@@ -261,9 +263,9 @@ def check_placing(flow: list[Entry], placement: Placement, replicas: Mapping[str
     Raises:
         FlowError: The flow cannot be placed.
     """
-    total, whole = 0, cut(flow, placement)
-    check_groups(whole)
-    for part in whole.partitions:
+    total, layout = 0, cut(flow, placement)
+    check_groups(layout)
+    for part in layout.partitions:
         copies = replicas.get(part.name, part.placement.replicas)
         check_copies(part.entries, copies)
         total += copies

@@ -26,7 +26,7 @@ class MqttClient:
     is_on_each_device: bool = False
 
 
-def names_client(entries: Iterable[Entry]) -> bool:
+def has_client_id(entries: Iterable[Entry]) -> bool:
     """Return whether a flow has a broker node with a client ID."""
     return any(entry.get("clientid") and has_type(entry, "mqtt-broker") for entry in entries)
 
@@ -70,12 +70,12 @@ def conflicts(name: str, clients: Mapping[str, Iterable[MqttClient]]) -> list[st
         for client in clients.get(name, ())
         if client.is_on_each_device and client.host != "localhost"
     ]
-    for (client_id, host, port), found in users.items():
-        total = sum(client.replicas for _, client in found)
-        if total > 1 and any(deployment == name for deployment, _ in found):
+    for (client_id, host, port), connections in users.items():
+        total = sum(client.replicas for _, client in connections)
+        if total > 1 and any(deployment == name for deployment, _ in connections):
             where = ", ".join(
                 f'{client.replicas} in partition "{client.partition}" of "{deployment}"'
-                for deployment, client in found
+                for deployment, client in connections
             )
             condition = "If they run on the same machine, the" if host == "localhost" else "The"
             warnings.append(

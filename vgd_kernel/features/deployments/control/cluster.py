@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from vgd_kernel.features.deployments.control.dashboard import PAGE, has_bokeh
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
-from vgd_kernel.features.deployments.control.mesh_directory import leading
+from vgd_kernel.features.deployments.control.mesh_directory import lead_mesh
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
@@ -127,19 +127,22 @@ class DaskCluster:
                 self.scheduler, every_s=self._settings.look_every_s, identity=identity
             )
             sightings = CardMerger(on_cards)
-            async with self._door() as door_port, self._meshed(identity, door_port, sightings):
+            async with (
+                self._enrollment() as door_port,
+                self._mesh_member(identity, door_port, sightings),
+            ):
                 await self._directory.run(sightings.source())
         except Exception as error:  # boundary: the reason is shown with the workers
             self._failure = f"the cluster is unavailable: {error}"
             raise
 
     @asynccontextmanager
-    async def _meshed(
+    async def _mesh_member(
         self, identity: Identity | None, door_port: int, sightings: CardMerger
     ) -> AsyncIterator[None]:
         host, on_cards = self._settings.listen, sightings.source()
         try:
-            async with leading(
+            async with lead_mesh(
                 self._mesh_settings,
                 identity,
                 host,
@@ -155,15 +158,15 @@ class DaskCluster:
             self.mesh = None
 
     @asynccontextmanager
-    async def _door(self) -> AsyncIterator[int]:
+    async def _enrollment(self) -> AsyncIterator[int]:
         """Serve the enrollment endpoint if other machines can reach this one; yield its port."""
         trust, host, port = self._trust, self._settings.listen, self._settings.join_port
-        is_asked_for = self._mesh_settings is not None and self._mesh_settings.mesh == "on"
-        is_asked_for |= bool(self._settings.join_address)
-        if trust is None or trust.authority is None or (is_loopback(host) and not is_asked_for):
+        is_requested = self._mesh_settings is not None and self._mesh_settings.mesh == "on"
+        is_requested |= bool(self._settings.join_address)
+        if trust is None or trust.authority is None or (is_loopback(host) and not is_requested):
             yield 0
             return
-        from vgd_kernel.features.deployments.joining import Door
+        from vgd_kernel.features.deployments.joining import EnrollmentEndpoint
 
         def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             assert self.uplinks is not None
@@ -171,14 +174,14 @@ class DaskCluster:
             self.uplinks.accept(trust.identity, scheduler, (reader, writer))
 
         async with AsyncExitStack() as stack:
-            door = Door(trust.authority, trust.identity, lambda: self.scheduler)
+            endpoint = EnrollmentEndpoint(trust.authority, trust.identity, lambda: self.scheduler)
             try:
                 port = await stack.enter_async_context(
-                    door.open(host, port, accept if self.uplinks else None)
+                    endpoint.open(host, port, accept if self.uplinks else None)
                 )
                 everywhere = host in ("0.0.0.0", "::")  # noqa: S104 - nothing is bound here
-                reached = local_address(self.scheduler) if everywhere else host
-                trust.door = f"{reached}:{port}"
+                address = local_address(self.scheduler) if everywhere else host
+                trust.door = f"{address}:{port}"
                 trust.authority.note_address(self._settings.join_address or trust.door)
             except OSError as error:
                 raise PlatformError(

@@ -14,16 +14,16 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.activity import ActivityReader
-from vgd_kernel.features.deployments.bundling import Bundling
-from vgd_kernel.features.deployments.control.backlogs import BacklogBook
-from vgd_kernel.features.deployments.control.catalogue import Catalogue, Known
+from vgd_kernel.features.deployments.bundling import BundleManager
+from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
+from vgd_kernel.features.deployments.control.catalogue import Catalog, DeploymentSpec
 from vgd_kernel.features.deployments.control.ending import has_ended
-from vgd_kernel.features.deployments.control.journals import JournalBook
-from vgd_kernel.features.deployments.control.leading import Leading
+from vgd_kernel.features.deployments.control.journals import Journals
+from vgd_kernel.features.deployments.control.leading import Leadership
 from vgd_kernel.features.deployments.control.legacy_faults import watch_legacy, with_faults
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.machine_events import (
-    NEVER_HEARD,
+    NEVER_SEEN,
     Busy,
     Cause,
     ClusterEvent,
@@ -36,11 +36,11 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Lost,
     Place,
     PrepareOn,
-    Record,
     Refused,
     Rejected,
     Remind,
     Reported,
+    SaveDevice,
     Settled,
     Show,
     StartOn,
@@ -48,19 +48,19 @@ from vgd_kernel.features.deployments.control.machine_events import (
 )
 from vgd_kernel.features.deployments.control.orders import Orders
 from vgd_kernel.features.deployments.control.seating import why_busy
-from vgd_kernel.features.deployments.control.unreachable import Unreachable
+from vgd_kernel.features.deployments.control.unreachable import UnreachableWorkers
 from vgd_kernel.features.deployments.control.uplinks import Uplinks
-from vgd_kernel.features.deployments.control.wirer import Wirer
+from vgd_kernel.features.deployments.control.wirer import WiringPublisher
 from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.deployments.errors import WorkerBusyError, WorkerRefusedError
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, lease_s
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import modules_of
-from vgd_kernel.features.deployments.states import StateBook
+from vgd_kernel.features.deployments.states import StateWriter
 from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.features.deployments.store.state import StateTable
-from vgd_kernel.features.deployments.vitals import Vitals, keep_beating
+from vgd_kernel.features.deployments.vitals import Vitals, poll_vitals
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import Entry
@@ -77,7 +77,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.edge.tables.relaying import TableRelay
     from vgd_kernel.features.serving.registry import Registry
 
-LOOK_AGAIN_S = 2.0
+RETRY_S = 2.0
 """The retry interval for a worker that was unreachable when the server started."""
 
 GROUP_SHOW_S = 0.2
@@ -112,8 +112,8 @@ class Controller:
     def __init__(
         self,
         store: Store,
-        catalogue: Catalogue,
-        journals: JournalBook,
+        catalogue: Catalog,
+        journals: Journals,
         *,
         silent_after_s: float,
         busy_limit_s: float,
@@ -144,17 +144,17 @@ class Controller:
         self.machine = PlacementMachine(own_workers=own_workers)
         self.links: dict[str, Link] = {}
         self.uplinks = Uplinks(self.links, self.see, silent_after_s)
-        self._unreachable = Unreachable()
-        self.backlogs = BacklogBook(catalogue, self.machine, journals, on_show)
-        self._wirer = Wirer(catalogue, self.machine, self.links, self.backlogs)
+        self._unreachable = UnreachableWorkers()
+        self.backlogs = BacklogTracker(catalogue, self.machine, journals, on_show)
+        self._wirer = WiringPublisher(catalogue, self.machine, self.links, self.backlogs)
         self._store = store
         self._journals = journals
         self._silent_after_s = silent_after_s
         self._busy_limit_s = busy_limit_s
         self._busy_since: dict[str, float] = {}  # workers that are too busy to open a link
         self._exit_code = exit_code
-        self.leading = Leading()
-        self._states = StateBook(
+        self.leading = Leadership()
+        self._states = StateWriter(
             store[StateTable],
             write=self.leading.write,
             on_commit=lambda *frame: self._orders.confirm(*frame),
@@ -174,11 +174,11 @@ class Controller:
         self.confine: Callable[[Revision, list[Entry]], tuple[list[Entry], dict[str, Any]]]
         self.confine = lambda revision, entries: (entries, {})
         self.give: Callable[[Iterable[Entry]], list[Entry]] = list
-        self.bundling: Bundling
+        self.bundling: BundleManager
         self.models: Registry | None = None
         self.tables: TableRelay | None = None
         self._events: asyncio.Queue[tuple[ClusterEvent, asyncio.Event]] = asyncio.Queue()
-        self._kept: dict[str, asyncio.Event] = {}  # set when the attempt to link has ended
+        self._attempts: dict[str, asyncio.Event] = {}  # set when the attempt to link has ended
         self._unannounced: set[str] = set()
         self._tasks = TaskSet("controller")
         self._orders = Orders(
@@ -191,7 +191,7 @@ class Controller:
             tasks=self._tasks,
         )
 
-    async def start(self, found: Iterable[Known]) -> None:
+    async def start(self, found: Iterable[DeploymentSpec]) -> None:
         """Load the stored deployments, and check whether their workers still run them."""
         workers: dict[str, WorkerCard] = {}
         epochs: defaultdict[str, dict[str, int]] = defaultdict(dict)
@@ -199,15 +199,15 @@ class Controller:
             epochs[copy.deployment][copy.id] = copy.epoch
             if copy.worker:
                 workers[copy.id] = WorkerCard.from_text(copy.worker)
-        for known in found:
-            row = known.row
-            wanted = row.desired == "running"
+        for spec in found:
+            row = spec.row
+            is_wanted = row.desired == "running"
             self.post(
                 Load(
                     row.name,
                     row.revision,
-                    known.parts,
-                    wanted,
+                    spec.parts,
+                    is_wanted,
                     row.first_epoch,
                     epochs[row.name],
                     workers,
@@ -226,8 +226,8 @@ class Controller:
         cards = {card.address: card for card in workers.values()}
         for card in cards.values():
             self._unreachable.reach(card)
-        looked = await asyncio.gather(*map(self._is_away, cards.values()))
-        away = {address for address, is_away in zip(cards, looked, strict=True) if is_away}
+        results = await asyncio.gather(*map(self._is_away, cards.values()))
+        away = {address for address, is_away in zip(cards, results, strict=True) if is_away}
         missed = {id: card for id, card in workers.items() if card.address in away}
         self.post(Settled(missed, workers))
         for address in away:
@@ -243,7 +243,7 @@ class Controller:
         await self.leading.leases_over(lease_s(card.uplink))
         while self._is_busy(address):  # noqa: ASYNC110 - there is no event to wait for
             await asyncio.sleep(LEASE_CHECK_S)
-        self.post(Expired(address, NEVER_HEARD))
+        self.post(Expired(address, NEVER_SEEN))
 
     def _is_busy(self, address: str) -> bool:
         since_s = self._busy_since.get(address)
@@ -251,15 +251,15 @@ class Controller:
 
     async def _is_away(self, card: WorkerCard) -> bool:
         """Try to reach a worker; return True if it is unreachable but may still be running."""
-        await self._keep_link(card).wait()
+        await self._ensure_link(card).wait()
         if card.address in self.links:
             return False
         if self._is_busy(card.address):
             return True
         if any(_is_successor(link.card, card) for link in self.links.values()):
             return False
-        known = self.machine.rejected.get(card.name)
-        is_refused = known is not None and known.card.address == card.address
+        rejection = self.machine.rejected.get(card.name)
+        is_refused = rejection is not None and rejection.card.address == card.address
         ended = await has_ended(card, spare=is_refused and not card.embedded)
         if ended and is_refused:
             await self.post(Rejected(card)).wait()
@@ -268,23 +268,23 @@ class Controller:
     async def _await_return(self, card: WorkerCard) -> None:
         """Wait until an unreachable worker reconnects or exits, then post `Expired`."""
         while await self._is_away(card):  # noqa: ASYNC110 - there is no event to wait for
-            await asyncio.sleep(LOOK_AGAIN_S)
-        self.post(Expired(card.address, NEVER_HEARD))
+            await asyncio.sleep(RETRY_S)
+        self.post(Expired(card.address, NEVER_SEEN))
 
     def see(self, cards: list[WorkerCard]) -> None:
         """Open links to workers that have none."""
         for card in self._unreachable.see(cards, time.monotonic()):
             self.post(Rejected(card))
         for card in cards:
-            if card.address not in self._kept and not self.uplinks.has_dialed_in(card):
-                self._keep_link(card)
+            if card.address not in self._attempts and not self.uplinks.has_dialed_in(card):
+                self._ensure_link(card)
 
-    def _keep_link(self, card: WorkerCard) -> asyncio.Event:
+    def _ensure_link(self, card: WorkerCard) -> asyncio.Event:
         """Open a link unless one is open or opening; return an event set after the attempt."""
-        if card.address not in self._kept:
-            self._kept[card.address] = asyncio.Event()
-            self._tasks.spawn(self._run_link(card, self._kept[card.address]))
-        return self._kept[card.address]
+        if card.address not in self._attempts:
+            self._attempts[card.address] = asyncio.Event()
+            self._tasks.spawn(self._run_link(card, self._attempts[card.address]))
+        return self._attempts[card.address]
 
     async def _run_link(self, card: WorkerCard, attempted: asyncio.Event) -> None:
         is_busy = False
@@ -306,7 +306,7 @@ class Controller:
             self.post(Joined(link.card, hosted, modules, link.at_last_exit, time.monotonic()))
             self._busy_since.pop(card.address, None)
             attempted.set()
-            await self._use(link)
+            await self._monitor(link)
         except WorkerRefusedError as error:
             await self._reject(card, str(error))
             if card.embedded:  # for example, left over from an upgrade: replace it
@@ -325,7 +325,7 @@ class Controller:
             if not is_busy and self._busy_since.pop(card.address, None) is not None:
                 self.post(Busy(card.address))
             attempted.set()
-            del self._kept[card.address]
+            del self._attempts[card.address]
 
     async def _reject(self, card: WorkerCard, reason: str) -> None:
         rejected = Rejected(card, reason)
@@ -337,12 +337,12 @@ class Controller:
                 self._on_refused(card, reason)
             await self.post(rejected).wait()
 
-    async def _use(self, link: Link) -> None:
+    async def _monitor(self, link: Link) -> None:
         """Monitor a worker until its link is lost, then handle the replicas it may still run."""
         card, address, limit_s = link.card, link.card.address, self._busy_limit_s
         self.vitals[address] = Vitals(heard_s=time.monotonic(), packages=link.packages)
-        free, hear = partial(self._free_on, address), partial(self._hear, address)
-        beat = partial(keep_beating, link, free, hear, limit_s)
+        free, hear = partial(self._free_on, address), partial(self._on_vitals, address)
+        beat = partial(poll_vitals, link, free, hear, limit_s)
         tasks = [asyncio.ensure_future(self.leading.accompany(link, beat))]
         if card.can("backlogs"):
             tasks.append(asyncio.ensure_future(self.backlogs.watch(link, self.leading.held)))
@@ -383,7 +383,7 @@ class Controller:
             until_s = heard_s + lease_s(card.uplink) + 2 * LEASE_CHECK_S
             self._tasks.spawn(self._remind(until_s - time.monotonic(), Expired(address, lost_at)))
 
-    def _hear(self, address: str, vitals: Vitals) -> None:
+    def _on_vitals(self, address: str, vitals: Vitals) -> None:
         if vitals.packages.keys() != self.vitals[address].packages.keys():
             link = self.links[address]
             self.post(Joined(link.card, (), modules_of(link, vitals.packages)))
@@ -402,13 +402,13 @@ class Controller:
             is_device = bool(card.uplink)
             self._tasks.spawn(self.tables.hear(card.name, progress, request, is_device=is_device))
 
-    def table_faults(self, known: Known) -> list[Fault]:
+    def table_faults(self, spec: DeploymentSpec) -> list[Fault]:
         """Return why tables of a deployment are not merged with those of devices."""
-        item, relay = self.machine.items.get(known.row.name), self.tables
-        if item is None or relay is None or not known.tables:
+        item, relay = self.machine.items.get(spec.row.name), self.tables
+        if item is None or relay is None or not spec.tables:
             return []
         cards = filter(None, (self.machine.workers.get(copy.address) for copy in item.wanted()))
-        texts = {text for card in cards for text in relay.problems(card.name, known.tables)}
+        texts = {text for card in cards for text in relay.problems(card.name, spec.tables)}
         return [Fault("", "", "", "interrupted", text) for text in sorted(texts)]
 
     def _free_on(self, address: str) -> list[str]:
@@ -455,17 +455,17 @@ class Controller:
             if count % (1 + len(self.links) // 8) == 0:  # it looks at every device
                 self.machine.check()
             handled.set()
-            await self._write_places([e for e in effects if isinstance(e, Place | Record)])
+            await self._save_placements([e for e in effects if isinstance(e, Place | SaveDevice)])
             for effect in effects:
-                await self._carry_out(effect)
+                await self._execute(effect)
 
-    async def _write_places(self, effects: list[Place | Record]) -> None:
+    async def _save_placements(self, effects: list[Place | SaveDevice]) -> None:
         """Write the placements of one event in one transaction; all other events wait for it."""
         if not effects:
             return
         copies = []
         for each in effects:
-            card = each.card if isinstance(each, Record) else self.machine.workers[each.address]
+            card = each.card if isinstance(each, SaveDevice) else self.machine.workers[each.address]
             worker = card.to_text() if card else ""
             copies.append(PlacedCopy(each.name, deployment_of(each.name), each.epoch, worker))
         try:
@@ -476,7 +476,7 @@ class Controller:
                 if isinstance(each, Place):
                     self.post(Refused(each.name, each.epoch, f"cannot write to the store: {error}"))
 
-    async def _carry_out(self, effect: Effect) -> None:
+    async def _execute(self, effect: Effect) -> None:
         match effect:
             case StartOn() | FollowOn() | StopOn() | PrepareOn():
                 await self.leading.held()

@@ -9,13 +9,13 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.features.deployments.control.catalogue import Catalogue
+from vgd_kernel.features.deployments.control.catalogue import Catalog
 from vgd_kernel.features.deployments.control.controller import Controller
 from vgd_kernel.features.deployments.control.describing import describe_deployment
-from vgd_kernel.features.deployments.control.merging import Merger
+from vgd_kernel.features.deployments.control.merging import FrameMerger
 from vgd_kernel.features.deployments.copies import (
     FIRST_DEVICE,
-    Item,
+    ReplicaSet,
     is_canary,
     partition_of,
     replica_of,
@@ -38,13 +38,13 @@ _GATHERED = frozenset({"graph.threads", "person.questions"}) | {
 """Queries whose results are concatenated across replicas. One replica answers the others."""
 
 
-class Conversations:
+class ReplicaRouter:
     """Routes messages and queries to the right replicas, and merges their live frames."""
 
-    def __init__(self, catalogue: Catalogue, controller: Controller) -> None:
+    def __init__(self, catalogue: Catalog, controller: Controller) -> None:
         self._catalogue = catalogue
         self._controller = controller
-        self._mergers: defaultdict[str, Merger] = defaultdict(Merger)
+        self._mergers: defaultdict[str, FrameMerger] = defaultdict(FrameMerger)
         self._turn = itertools.count()
 
     async def send(self, name: str, node: str, msg: Message, device: str = "") -> str:
@@ -96,12 +96,14 @@ class Conversations:
         if question.startswith("data."):
             return await _ask_for_data(copies, question, dict(args))
         merger = self._mergers[name]
-        asked = dict(args)
+        params = dict(args)
         if isinstance(args.get("ref"), int):
-            copy, asked["ref"] = merger.untagged(args["ref"])
+            copy, params["ref"] = merger.untagged(args["ref"])
             copies = {copy: copies[copy]} if copy in copies else copies
         answers = [
-            merger.tagged(copy, await link.request("ask", name=copy, question=question, args=asked))
+            merger.tagged(
+                copy, await link.request("ask", name=copy, question=question, args=params)
+            )
             for copy, link in copies.items()
         ]
         return answers[0]
@@ -134,13 +136,13 @@ class Conversations:
     async def watch(self, name: str, *, on: bool) -> None:
         """Turn the workers' live frames on or off."""
 
-        async def tell(copy: str, link: Link) -> None:
+        async def toggle(copy: str, link: Link) -> None:
             try:
                 await link.request("watch", name=copy, on=on)
             except VgdError as error:
                 logger.debug("frames of %s: %s", copy, error)  # it does not run any more
 
-        await asyncio.gather(*itertools.starmap(tell, self._links(name).items()))
+        await asyncio.gather(*itertools.starmap(toggle, self._links(name).items()))
 
     def forget(self, name: str) -> None:
         """Drop the state of a removed deployment."""
@@ -150,7 +152,7 @@ class Conversations:
         parts = self._catalogue.get(name).parts
         return len(parts) == 1 and parts[0].placement.replicas == 1 and not parts[0].placement.each
 
-    def _item(self, name: str) -> Item | None:
+    def _item(self, name: str) -> ReplicaSet | None:
         return self._controller.machine.items.get(name)
 
     def _links(self, name: str) -> dict[str, Link]:
@@ -168,18 +170,18 @@ class Conversations:
         Raises:
             DeploymentStateError: There is none.
         """
-        known = self._catalogue.get(name)
-        homes = known.homes.get(node, ())
+        spec = self._catalogue.get(name)
+        homes = spec.homes.get(node, ())
         copies = {
             copy: link
             for copy, link in self._links(name).items()
             if not homes or partition_of(copy) in homes
         }
         if not copies:
-            described = describe_deployment(known, self._controller.machine, {})
-            why = f": {described['reason']}" if described["reason"] else ""
+            status = describe_deployment(spec, self._controller.machine, {})
+            why = f": {status['reason']}" if status["reason"] else ""
             raise DeploymentStateError(
-                f'"{name}" is {described["state"]}{why}. Start it, or wait until it is running.'
+                f'"{name}" is {status["state"]}{why}. Start it, or wait until it is running.'
             )
         return copies
 

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from vgd_kernel.features.deployments.condition import condition_of
-from vgd_kernel.features.deployments.control.catalogue import Known
+from vgd_kernel.features.deployments.control.catalogue import DeploymentSpec
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
-from vgd_kernel.features.deployments.copies import Copy, Item, Phase, partition_of
+from vgd_kernel.features.deployments.copies import Copy, Phase, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.group_status import device_state, group_status, listed, members
 from vgd_kernel.features.deployments.planner import NAMED_WORKERS
@@ -21,7 +21,7 @@ Json = dict[str, Any]
 
 
 def describe_deployment(
-    known: Known,
+    spec: DeploymentSpec,
     machine: PlacementMachine,
     vitals: Mapping[str, Vitals],
     faults: Iterable[Fault] = (),
@@ -30,7 +30,7 @@ def describe_deployment(
 
     ``vitals`` is keyed by worker address. ``faults`` are server-side, such as a route conflict.
     """
-    row = known.row
+    row = spec.row
     item = machine.items.get(row.name)
     copies = list(item.wanted()) if item is not None else []
     faults = list(faults)
@@ -66,11 +66,11 @@ def describe_deployment(
         "reason": _reason(condition, reason),
         "condition": condition,
         "worker": ", ".join(workers) or None,
-        "labels": dict(known.placement.labels),
-        "placement": known.placement.model_dump(exclude_unset=True),
-        "source": known.origin.source or None,
-        "folder": known.origin.folder or None,
-        "sandbox": dict(known.sandbox),
+        "labels": dict(spec.placement.labels),
+        "placement": spec.placement.model_dump(exclude_unset=True),
+        "source": spec.origin.source or None,
+        "folder": spec.origin.folder or None,
+        "sandbox": dict(spec.sandbox),
         "owner": row.owner,
         "created": row.created,
         "updated": row.updated,
@@ -79,15 +79,15 @@ def describe_deployment(
     } | group
 
 
-def with_stopped_waves(described: Json) -> Json:
+def with_stopped_waves(status: Json) -> Json:
     """Return a deployment as degraded while a stopped rollout leaves a failed revision running."""
-    rollout, condition = described["rollout"], described["condition"]
+    rollout, condition = status["rollout"], status["condition"]
     is_stopped = rollout and rollout["strategy"] == "waves" and rollout["is_held"]
-    if not is_stopped or described["state"] != "running":
-        return described
+    if not is_stopped or status["state"] != "running":
+        return status
     reason = f"{rollout['text']} {condition['reason']}".strip()
     condition = condition | {"state": "degraded", "reason": reason}
-    return described | {"reason": reason, "condition": condition}
+    return status | {"reason": reason, "condition": condition}
 
 
 def _not_started(copies: Iterable[Copy]) -> list[Fault]:
@@ -100,7 +100,7 @@ def _not_started(copies: Iterable[Copy]) -> list[Fault]:
     ]
 
 
-def describe_devices(item: Item, values: DeviceValues) -> list[Json]:
+def describe_devices(item: ReplicaSet, values: DeviceValues) -> list[Json]:
     """Return the devices of a group, and those that only have values so far."""
     devices, rows = members(item), []
     for name in sorted({*devices, *values.environment, *values.secrets}):
@@ -159,19 +159,19 @@ def describe_worker(card: WorkerCard, machine: PlacementMachine, vitals: Vitals)
     }
 
 
-def state_frame(described: Json) -> Json:
+def state_frame(status: Json) -> Json:
     """Return the state frame for canvases, given a deployment's JSON object."""
-    running = described["state"] == "running"
-    message = described["condition"]["reason"] or (
-        f"running on {described['worker']}" if running else described["state"]
+    running = status["state"] == "running"
+    message = status["condition"]["reason"] or (
+        f"running on {status['worker']}" if running else status["state"]
     )
     return {
         "kind": "state",
         "running": running,
         "where": "deployment",
-        "state": described["state"],
-        "condition": described["condition"],
-        "problems": described["problems"],
+        "state": status["state"],
+        "condition": status["condition"],
+        "problems": status["problems"],
         "message": message,
     }
 

@@ -44,10 +44,10 @@ START_LIMIT_S = 10.0
 """How long a request for the dashboard waits for the scheduler to start."""
 
 SHORT_LIFE_S = 5.0
-"""A worker that exits sooner restarts with a backoff of up to `LONGEST_PAUSE_S`. One that was
+"""A worker that exits sooner restarts with a backoff of up to `MAX_PAUSE_S`. One that was
 killed after it became ready restarts immediately, because its startup worked."""
 
-LONGEST_PAUSE_S = 30.0
+MAX_PAUSE_S = 30.0
 
 TTL_MARGIN_S = 30.0
 
@@ -99,7 +99,7 @@ class EmbeddedCluster:
         self._pids: dict[str, int] = {}
         self._children: dict[str, list[Process]] = {}  # by name: the last one and its successor
         self._names: set[str] = set()  # of the workers that are to run
-        self._most: int | None = None
+        self._max_workers: int | None = None
         self._attempts: Counter[str] = Counter()  # starts since a worker was last ready
         self._failures: dict[str, str] = {}  # of the workers that keep exiting as they start
 
@@ -120,19 +120,19 @@ class EmbeddedCluster:
                 "machine has no identity. Run `vgd ca init`, restart the server, and add each "
                 "worker with `vgd ca token NAME`."
             )
-        known = read_json_object(self._folder / "workers.json")
-        wanted = [_name(number) for number in range(1, self._usual() + 1)]
-        for name in dict.fromkeys((*wanted, *known)):  # first, so that `close` stops them
-            process = self._still_running(name, known.get(name))
+        pids = read_json_object(self._folder / "workers.json")
+        names = [_name(number) for number in range(1, self._default_count() + 1)]
+        for name in dict.fromkeys((*names, *pids)):  # first, so that `close` stops them
+            process = self._still_running(name, pids.get(name))
             if process is not None:
-                self._note(name, process)
-            if process is not None or name in wanted:
+                self._record_pid(name, process)
+            if process is not None or name in names:
                 self._begin(name, process)
         distributed = await asyncio.to_thread(import_distributed)
         self._scheduler = await self._start_scheduler(distributed)
         self._dashboard = Dashboard(self._scheduler)
         self._may_spawn.set()
-        self._end_surplus()
+        self._stop_surplus()
         return str(self._scheduler.address)
 
     async def open_dashboard(self) -> str:
@@ -146,25 +146,25 @@ class EmbeddedCluster:
 
     def limit(self, most: int | None) -> None:
         """Cap the number of workers. The flows of surplus workers move to the others."""
-        is_new, self._most = most != self._most, most
+        is_new, self._max_workers = most != self._max_workers, most
         if is_new and self._may_spawn.is_set() and not self._closing.is_set():
-            self._end_surplus()
-            for _ in range(self._usual() - len(self._names)):
+            self._stop_surplus()
+            for _ in range(self._default_count() - len(self._names)):
                 self.grow()
 
-    def _usual(self) -> int:
-        return min(self._settings.workers, self._most or self._settings.workers)
+    def _default_count(self) -> int:
+        return min(self._settings.workers, self._max_workers or self._settings.workers)
 
-    def _end_surplus(self) -> None:
+    def _stop_surplus(self) -> None:
         by_number = sorted(self._names, key=lambda name: (len(name), name))
-        for name in by_number[self._most :] if self._most else ():
+        for name in by_number[self._max_workers :] if self._max_workers else ():
             self._names.discard(name)
             if name in self._pids:
                 send_signal(self._pids[name], signal.SIGTERM)
 
     def grow(self) -> None:
         """Add a worker, unless that would exceed the limit."""
-        if self._most is not None and len(self._names) >= self._most:
+        if self._max_workers is not None and len(self._names) >= self._max_workers:
             return
         free = (name for name in map(_name, itertools.count(1)) if name not in self._names)
         self._begin(next(free), None)
@@ -176,7 +176,7 @@ class EmbeddedCluster:
 
     def _begin(self, name: str, process: psutil.Process | None) -> None:
         self._names.add(name)
-        self._tasks.spawn(self._keep(name, process))
+        self._tasks.spawn(self._supervise(name, process))
 
     async def _start_scheduler(self, distributed: Any) -> Any:
         port, options = read_json_object(self._folder / "scheduler.json").get("port", 0), {}
@@ -215,22 +215,22 @@ class EmbeddedCluster:
         from dask.utils import parse_timedelta
 
         own_s = parse_timedelta(dask.config.get("distributed.scheduler.worker-ttl"))
-        least_s = self._settings.busy_limit_s + TTL_MARGIN_S
-        return least_s if own_s and own_s < least_s else None
+        min_s = self._settings.busy_limit_s + TTL_MARGIN_S
+        return min_s if own_s and own_s < min_s else None
 
-    async def _keep(self, name: str, process: psutil.Process | None) -> None:
+    async def _supervise(self, name: str, process: psutil.Process | None) -> None:
         """Keep one worker running until `close`, starting with ``process`` if one survived."""
         short_lives, is_replacement = 0, False
         while process is not None or (name in self._names and not self._closing.is_set()):
             began, was_killed = time.monotonic(), False
             if process is not None:
-                await self._end_of(process)
+                await self._wait_for_exit(process)
                 process = None
             else:
                 await self._may_spawn.wait()
                 if self._closing.is_set():
                     break
-                was_killed = await self._live(name, is_replacement=is_replacement)
+                was_killed = await self._run_worker(name, is_replacement=is_replacement)
             self._pids.pop(name, None)
             is_short = time.monotonic() - began < SHORT_LIFE_S and not was_killed
             short_lives, is_replacement = short_lives + 1 if is_short else 0, True
@@ -238,7 +238,7 @@ class EmbeddedCluster:
                 self._failures[name] = await asyncio.to_thread(self._describe_failure, name)
             if short_lives:
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(backoff_s(short_lives, 0.25, LONGEST_PAUSE_S)):
+                    async with asyncio.timeout(backoff_s(short_lives, 0.25, MAX_PAUSE_S)):
                         await self._closing.wait()
 
     def _describe_failure(self, name: str) -> str:
@@ -247,13 +247,13 @@ class EmbeddedCluster:
             cause = last_lines(log.read_bytes()[-500:])
         return f"worker {name} keeps exiting as it starts ({cause or 'no message'}). See {log}"
 
-    async def _live(self, name: str, *, is_replacement: bool) -> bool:
+    async def _run_worker(self, name: str, *, is_replacement: bool) -> bool:
         """Run a worker until it exits; return whether it was killed after becoming ready."""
         self._attempts[name] += 1
         child = await self._spawn(name)
         self._children[name] = [*self._children.get(name, [])[-1:], child]
         with contextlib.suppress(psutil.NoSuchProcess):
-            self._note(name, psutil.Process(child.pid))
+            self._record_pid(name, psutil.Process(child.pid))
         if self._closing.is_set() or name not in self._names:  # removed while it was starting
             child.popen.terminate()
 
@@ -273,7 +273,7 @@ class EmbeddedCluster:
         logger.log(level, "Worker %s exited with code %d. Its log is in %s", name, code, logs)
         return was_ready and code == -KILL
 
-    async def _end_of(self, process: psutil.Process) -> None:
+    async def _wait_for_exit(self, process: psutil.Process) -> None:
         """Poll for the exit of a process that is not our child."""
         while runs(process):  # noqa: ASYNC110 - there is no event to wait for
             await asyncio.sleep(self._settings.look_every_s)
@@ -339,15 +339,15 @@ class EmbeddedCluster:
         for pid in self._pids.values():
             send_signal(pid, number)
 
-    def _note(self, name: str, process: psutil.Process) -> None:
+    def _record_pid(self, name: str, process: psutil.Process) -> None:
         self._pids[name] = process.pid
-        known = {
+        pids = {
             other: pid
             for other, pid in read_json_object(self._folder / "workers.json").items()
             if other in self._names
         }
-        known[name] = process.pid
-        self._write("workers.json", known)
+        pids[name] = process.pid
+        self._write("workers.json", pids)
 
     def _still_running(self, name: str, pid: Any) -> psutil.Process | None:
         """Return a previous server's worker, or None if it has exited or its PID was reused.
@@ -357,8 +357,8 @@ class EmbeddedCluster:
         """
         try:
             process = psutil.Process(int(pid))
-            ours = {"--embedded", name, str(self._scratch)}
-            if ours <= set(process.cmdline()) and runs(process):
+            markers = {"--embedded", name, str(self._scratch)}
+            if markers <= set(process.cmdline()) and runs(process):
                 return process
         except (psutil.NoSuchProcess, psutil.AccessDenied, TypeError, ValueError):
             pass

@@ -31,7 +31,7 @@ async def has_ended(card: WorkerCard, *, spare: bool = False) -> bool:
         return await _refuses(card)
     if card.can(RESTART) and await _refuses(card):
         return True  # after a restart, its process ID belongs to its successor
-    return await asyncio.to_thread(_end, card.pid, spare=spare)
+    return await asyncio.to_thread(_kill_local, card.pid, spare=spare)
 
 
 async def _refuses(card: WorkerCard) -> bool:
@@ -46,7 +46,7 @@ async def _refuses(card: WorkerCard) -> bool:
     return False
 
 
-def _end(pid: int, *, spare: bool) -> bool:
+def _kill_local(pid: int, *, spare: bool) -> bool:
     """Kill a local worker and wait for it to exit."""
     if pid == os.getpid():
         return True  # it runs in this process, and has closed its connections by itself
@@ -57,16 +57,16 @@ def _end(pid: int, *, spare: bool) -> bool:
             return True  # its PID was reused
         if spare:
             return not runs(process)
-        if not _ends_within(process, GRACE_S):
+        if not _exits_within(process, GRACE_S):
             process.kill()
     except psutil.NoSuchProcess:
         return True
     except psutil.AccessDenied:
         return False
-    return _ends_within(process, GRACE_S)
+    return _exits_within(process, GRACE_S)
 
 
-def _ends_within(process: psutil.Process, limit_s: float) -> bool:
+def _exits_within(process: psutil.Process, limit_s: float) -> bool:
     """Wait for a process to exit without reaping it, because we may be its parent."""
     deadline = time.monotonic() + limit_s
     while runs(process):

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from vgd_kernel.features.deployments.control.machine_events import Record
-from vgd_kernel.features.deployments.control.seating import free_seats
-from vgd_kernel.features.deployments.copies import Copy, Item
-from vgd_kernel.features.deployments.planner import Ask, plan
+from vgd_kernel.features.deployments.control.machine_events import SaveDevice
+from vgd_kernel.features.deployments.control.seating import free_capacity
+from vgd_kernel.features.deployments.copies import Copy, ReplicaSet
+from vgd_kernel.features.deployments.planner import Requirements, plan
 from vgd_kernel.services.cluster.card import WorkerCard
 
 OFFLINE = "the device is offline; its instance stays there and catches up when it reconnects"
@@ -19,7 +19,7 @@ OFFLINE = "the device is offline; its instance stays there and catches up when i
 STOPS_LATER = "the device is offline and keeps running the flow until it reconnects"
 
 
-def enroll(item: Item, card: WorkerCard) -> Iterator[Record]:
+def enroll(item: ReplicaSet, card: WorkerCard) -> Iterator[SaveDevice]:
     """Add a device to a deployment that it matches, or record that its card has changed.
 
     An instance is a replica that belongs to one device and never moves. So an event about a device
@@ -32,7 +32,7 @@ def enroll(item: Item, card: WorkerCard) -> Iterator[Record]:
     device = item.add_device(card)
     item.match(device)
     if before != (card.labels, set(device.instances)):
-        yield from (Record(copy.id, copy.epoch, card) for copy in device.instances.values())
+        yield from (SaveDevice(copy.id, copy.epoch, card) for copy in device.instances.values())
 
 
 def why_unfit(
@@ -45,6 +45,6 @@ def why_unfit(
     assert copy.part is not None, f"{copy.id}: only wanted instances are started"
     placement, others = copy.part.placement, (each for each in neighbors if each is not copy)
     id = f"{copy.id}/instance"  # not a numbered replica, which `REPLICA_LABEL` would restrict
-    ask = Ask(id, "", placement.labels, placement.resources, modules=copy.part.modules)
-    seats = free_seats({card.address: card}, {card.address: modules}, (), others)
-    return plan([ask], seats, {}).waiting.get(id, "")
+    ask = Requirements(id, "", placement.labels, placement.resources, modules=copy.part.modules)
+    candidates = free_capacity({card.address: card}, {card.address: modules}, (), others)
+    return plan([ask], candidates, {}).waiting.get(id, "")

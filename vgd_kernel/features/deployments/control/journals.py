@@ -95,9 +95,9 @@ class Journal:
         """Return as `read` does, but wait for the first record when there is none."""
         try:
             async with asyncio.timeout(timeout_s):
-                while not (found := self.read(kind, after=after, node=node)):
+                while not (records := self.read(kind, after=after, node=node)):
                     await self._grown.wait()
-                return found
+                return records
         except TimeoutError:
             return []
 
@@ -108,7 +108,7 @@ class Journal:
         return records
 
 
-class JournalBook:
+class Journals:
     """The journals of all deployments."""
 
     def __init__(self, store: Store, *, size: int) -> None:

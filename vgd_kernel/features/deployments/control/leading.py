@@ -21,7 +21,7 @@ from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.tasks import cancel_and_wait
 
-LOOK_S = 0.1
+POLL_S = 0.1
 """The polling interval for a lapsed term; well within the margin of a worker's lease."""
 
 ENDING_S = STOP_GRACE_S + 3.0
@@ -32,7 +32,7 @@ T = TypeVar("T")
 logger = logging.getLogger(__name__)
 
 
-class Lead(Protocol):
+class LeaderTerm(Protocol):
     """A leadership term; ``began_s`` is the `boot_clock` time when earlier terms had lapsed."""
 
     number: int
@@ -43,7 +43,7 @@ class Lead(Protocol):
         """Whether no other server can lead now."""
 
 
-class Leading:
+class Leadership:
     """Lets the controller act only while this server is the leader. Use it on one loop.
 
     Attributes:
@@ -55,12 +55,12 @@ class Leading:
     def __init__(self) -> None:
         self.cluster_id = ""
         self.join_addresses: Callable[[], list[str]] = list
-        self._lead: Lead | None = None
+        self._lead: LeaderTerm | None = None
         self._schedulers: Callable[[], list[str]] = list
         self._was_one_of_several = False
         self._changed = asyncio.Event()
 
-    def follow(self, lead: Lead | None, schedulers: Callable[[], list[str]] = list) -> None:
+    def follow(self, lead: LeaderTerm | None, schedulers: Callable[[], list[str]] = list) -> None:
         """Follow a term from now on.
 
         Args:
@@ -85,12 +85,12 @@ class Leading:
             elif seen != (now := (self.is_held, self._schedulers(), self.join_addresses())):
                 seen = now
                 self._announce()
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_S)
 
     async def held(self) -> None:
         """Wait until orders may be given."""
         while not self.is_held:  # noqa: ASYNC110 - a lapse may be over before `run` has seen it
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_S)
 
     async def deposed(self) -> None:
         """Wait until the term has been lapsed for a full lease; forever on a single server."""
@@ -100,7 +100,7 @@ class Leading:
                 await self._changed.wait()
             if self.is_held:
                 held_s = boot_clock()
-            await asyncio.sleep(LOOK_S)
+            await asyncio.sleep(POLL_S)
 
     def handover_s(self) -> float:
         """Return how long an earlier leader may still be stopping its work; see `deposed`."""
@@ -123,7 +123,7 @@ class Leading:
         while True:
             await self.held()
             changed = self._changed
-            beating = asyncio.ensure_future(self._greet_and(link, beat))
+            beating = asyncio.ensure_future(self._announce_and_beat(link, beat))
             try:
                 await changed.wait()
             finally:
@@ -136,7 +136,7 @@ class Leading:
         await asyncio.sleep(self._lead.began_s + lease_s + 2 * LEASE_CHECK_S - boot_clock())
         return True
 
-    async def _greet_and(self, link: Link, beat: Callable[[], Awaitable[None]]) -> None:
+    async def _announce_and_beat(self, link: Link, beat: Callable[[], Awaitable[None]]) -> None:
         if self._was_one_of_several:
             term = 0 if self._lead is None else self._lead.number
             try:

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 Json = Mapping[str, Any]
 
-LOOK_EVERY_S = 1.0
+POLL_S = 1.0
 
 CONNECT_S = 5.0
 """Its MQTT nodes show "connecting" also after a refusal; after this time that is a fault."""
@@ -79,18 +79,18 @@ def judge(sources: Iterable[Json], nodes: Json, *, is_new: bool) -> Iterator[Fau
 
 async def watch_legacy(link: Link, controller: Controller, store: Store) -> None:
     """Poll and report the faults of the replicas on a worker, until canceled."""
-    known: dict[tuple[str, int], tuple[float, list[Json]]] = {}
+    cache: dict[tuple[str, int], tuple[float, list[Json]]] = {}
 
-    async def look(copy: Copy) -> None:
+    async def check(copy: Copy) -> None:
         key = copy.id, copy.epoch
-        if key not in known:  # skip the first poll: some sources fail a moment later
+        if key not in cache:  # skip the first poll: some sources fail a moment later
             name = deployment_of(copy.id)
             revision = await asyncio.to_thread(store[DeploymentTable].revision, name, copy.runs)
             flow = revision.flow if revision is not None else ()
-            known[key] = time.monotonic(), [entry for entry in flow if has_type(entry, *_SOURCES)]
-            if known[key][1]:
+            cache[key] = time.monotonic(), [entry for entry in flow if has_type(entry, *_SOURCES)]
+            if cache[key][1]:
                 return
-        since_s, sources = known[key]
+        since_s, sources = cache[key]
         nodes = (await link.request("status", name=copy.id))["nodes"] if sources else {}
         failed = judge(sources, nodes, is_new=time.monotonic() - since_s < CONNECT_S)
         faults = (*left_out(copy.problems), *failed)
@@ -99,12 +99,12 @@ async def watch_legacy(link: Link, controller: Controller, store: Store) -> None
 
     while True:
         copies = list(controller.machine.copies_on(link.card.address))
-        for key in known.keys() - {(copy.id, copy.epoch) for copy in copies}:
-            del known[key]
+        for key in cache.keys() - {(copy.id, copy.epoch) for copy in copies}:
+            del cache[key]
         for copy in copies:
             try:
                 if copy.phase == "running":
-                    await look(copy)
+                    await check(copy)
             except VgdError as error:  # it has stopped meanwhile, or the worker is busy
                 logger.debug("the status of %s: %s", copy.id, error)
-        await asyncio.sleep(LOOK_EVERY_S)
+        await asyncio.sleep(POLL_S)

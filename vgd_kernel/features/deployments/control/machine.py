@@ -54,7 +54,7 @@ from vgd_kernel.features.deployments.control.instances import (
     why_unfit,
 )
 from vgd_kernel.features.deployments.control.machine_events import (
-    NEVER_HEARD,
+    NEVER_SEEN,
     Building,
     Busy,
     ClusterEvent,
@@ -70,7 +70,6 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Move,
     Place,
     Prepared,
-    Record,
     Refused,
     Rejected,
     Relabeled,
@@ -79,6 +78,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Reported,
     Restart,
     Retire,
+    SaveDevice,
     Settled,
     Show,
     Started,
@@ -86,18 +86,24 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StopOn,
     Want,
 )
-from vgd_kernel.features.deployments.control.pinning import Pinning, why_pinned
+from vgd_kernel.features.deployments.control.pinning import OfflinePolicy, why_pinned
 from vgd_kernel.features.deployments.control.preparing import prepare
 from vgd_kernel.features.deployments.control.seating import (
     awaits_image,
-    free_seats,
+    free_capacity,
     may_stay,
     why_missing,
     why_refused,
 )
-from vgd_kernel.features.deployments.control.suspects import MEMORY_S, Suspects, Verdict
-from vgd_kernel.features.deployments.copies import Copy, Device, Item, deployment_of, machine_of
-from vgd_kernel.features.deployments.planner import WORKERS_START, Ask, Seat, plan
+from vgd_kernel.features.deployments.control.suspects import MEMORY_S, Diagnosis, Suspects
+from vgd_kernel.features.deployments.copies import (
+    Copy,
+    Device,
+    ReplicaSet,
+    deployment_of,
+    machine_of,
+)
+from vgd_kernel.features.deployments.planner import WORKERS_START, Candidate, Requirements, plan
 from vgd_kernel.model.faults import failures, summarize
 from vgd_kernel.model.placement import WhenAlone
 from vgd_kernel.services.cluster.card import WorkerCard
@@ -123,7 +129,7 @@ class PlacementMachine:
     def __init__(self, *, own_workers: bool = False) -> None:
         """``own_workers`` is True if the server starts and supervises embedded workers."""
         self._own_workers = own_workers
-        self.items: dict[str, Item] = {}
+        self.items: dict[str, ReplicaSet] = {}
         self.workers: dict[str, WorkerCard] = {}
         self.draining: set[str] = set()
         self.rejected: dict[str, Rejected] = {}
@@ -131,7 +137,7 @@ class PlacementMachine:
         self.busy: dict[str, str] = {}
         self._suspects = Suspects()
         self._settled = False
-        self._pinning = Pinning()
+        self._pinning = OfflinePolicy()
         self._addresses: dict[str, list[str]] = {}  # by worker name, oldest first
         self._short_of_resources: set[str] = set()  # IDs of instances
 
@@ -153,7 +159,9 @@ class PlacementMachine:
         addresses = self._addresses.get(name)
         return self.workers[addresses[0]] if addresses else None
 
-    def _tend(self, item: Item, device: Device, kind: DeployKind = "nodes") -> Iterator[Effect]:
+    def _sync_instances(
+        self, item: ReplicaSet, device: Device, kind: DeployKind = "nodes"
+    ) -> Iterator[Effect]:
         """Reconcile one device's instances with their deployment."""
         card = self.worker_named(device.card.name)
         for copy in device.instances.values():
@@ -173,7 +181,7 @@ class PlacementMachine:
                 yield Show(item.name, "")
 
     def _start_instance(
-        self, item: Item, copy: Copy, card: WorkerCard, kind: DeployKind
+        self, item: ReplicaSet, copy: Copy, card: WorkerCard, kind: DeployKind
     ) -> Iterator[Effect]:
         why = why_unfit(copy, card, self._modules[card.address], self.copies_on(card.address))
         revision = item.revision_of(copy)
@@ -184,25 +192,25 @@ class PlacementMachine:
             copy.ordered = revision
             yield self._keep_running(item, copy, why)
         else:
-            yield from self._take_away(copy)
+            yield from self._unassign(copy)
             yield from self._wait(item, copy, why)
             if copy.part is not None and copy.part.placement.resources:
                 self._short_of_resources.add(copy.id)
 
-    def _tend_device(self, name: str) -> Iterator[Effect]:
+    def _sync_device(self, name: str) -> Iterator[Effect]:
         for item in self.items.values():
             if name in item.devices:
-                yield from self._tend(item, item.devices[name])
+                yield from self._sync_instances(item, item.devices[name])
 
-    def _tend_group(self, item: Item, kind: DeployKind = "nodes") -> Iterator[Effect]:
+    def _sync_group(self, item: ReplicaSet, kind: DeployKind = "nodes") -> Iterator[Effect]:
         for device in item.devices.values():
-            yield from self._tend(item, device, kind)
+            yield from self._sync_instances(item, device, kind)
 
     def _use_freed(self) -> list[Effect]:
         """Start the replicas that were waiting for resources that have been released."""
         ids, self._short_of_resources = sorted(self._short_of_resources), set()
         devices = [copy.device for copy in map(self.copy, ids) if copy is not None]
-        return [*(e for name in devices for e in self._tend_device(name)), *self._place_waiting()]
+        return [*(e for name in devices for e in self._sync_device(name)), *self._place_waiting()]
 
     def _relabel(self, card: WorkerCard) -> list[Effect]:
         addresses = self._addresses.get(card.name, [])
@@ -212,10 +220,10 @@ class PlacementMachine:
         self._pinning.meet(card)
         items = self.items.values()
         effects: list[Effect] = [record for item in items for record in enroll(item, card)]
-        effects += self._tend_device(card.name)
+        effects += self._sync_device(card.name)
         hosted = [item for item in items if any(c.address in addresses for c in item.planned)]
         effects += self._arrange(hosted)
-        effects += self._order_again([copy for item in items for copy in item.planned], card)
+        effects += self._resend_orders([copy for item in items for copy in item.planned], card)
         return [*effects, *self._use_freed()]
 
     def _retire(self, event: Retire) -> Iterator[Effect]:
@@ -225,7 +233,7 @@ class PlacementMachine:
             if event.name in ("", item.name) and (device := item.devices.pop(event.device, None)):
                 for copy in device.instances.values():
                     copy.part, copy.phase = None, "stopped"
-                    yield Record(copy.id, copy.epoch, None)
+                    yield SaveDevice(copy.id, copy.epoch, None)
                 yield Show(item.name, f"device {event.device} was removed from the group")
 
     def _has_own_workers(self) -> bool:
@@ -245,11 +253,11 @@ class PlacementMachine:
         """Stop replicas without rescheduling them."""
         effects: list[Effect] = []
         for copy in copies:
-            effects += self._take_away(copy)
+            effects += self._unassign(copy)
             copy.phase, copy.reason, copy.problems = "stopped", "", ()
         return effects
 
-    def _take_away(self, copy: Copy) -> list[Effect]:
+    def _unassign(self, copy: Copy) -> list[Effect]:
         address, copy.address = copy.address, ""
         copy.preparing, copy.progress = None, ""
         return [StopOn(address, copy.id, copy.epoch)] if address in self.workers else []
@@ -262,12 +270,12 @@ class PlacementMachine:
         asks = list(item.asks())
         if any(ask.near or ask.apart for ask in asks):
             return []  # its place is tied to that of others
-        seats = [seat for seat in self._seats([]) if seat.id != copy.address]
+        candidates = [worker for worker in self._candidates([]) if worker.id != copy.address]
         own = [ask for ask in asks if ask.id == id]
-        place = plan(own, seats, {}, more_come=self._has_own_workers()).places.get(id)
+        place = plan(own, candidates, {}, more_come=self._has_own_workers()).places.get(id)
         if place is None:
             return []
-        return [*self._take_away(copy), *self._start(item, copy, place)]
+        return [*self._unassign(copy), *self._start(item, copy, place)]
 
     def _place_waiting(self) -> list[Effect]:
         """Place all replicas that are unplaced or on a draining worker."""
@@ -285,7 +293,7 @@ class PlacementMachine:
         batches = [item for item in waiting if item.name not in isolated], *isolated.values()
         return [effect for items in batches if items for effect in self._arrange(items)]
 
-    def _with_isolation(self, ask: Ask) -> Ask:
+    def _with_isolation(self, ask: Requirements) -> Requirements:
         """Make a replica that is waiting for a dedicated worker avoid all shared ones."""
         if not self._suspects.is_waiting(ask.id):
             return ask
@@ -298,18 +306,20 @@ class PlacementMachine:
         )
         return replace(ask, avoid=shared)
 
-    def _arrange(self, items: list[Item], kind: DeployKind = "nodes") -> list[Effect]:
+    def _arrange(self, items: list[ReplicaSet], kind: DeployKind = "nodes") -> list[Effect]:
         """Reconcile the workers and revisions of these deployments' replicas."""
         if not self._settled:
             return [effect for item in items for effect in self._hold(item)]
         present = {copy.id: copy.address for item in items for copy in item.planned if copy.address}
-        asks, seats = (ask for item in items for ask in item.asks()), self._seats(items)
-        found = plan(map(self._with_isolation, asks), seats, present, more_come=self._own_workers)
+        asks, candidates = (ask for item in items for ask in item.asks()), self._candidates(items)
+        result = plan(
+            map(self._with_isolation, asks), candidates, present, more_come=self._own_workers
+        )
         effects: list[Effect] = []
         for item in items:
             for copy in item.planned:
-                place = found.places.get(copy.id, "")
-                why = found.waiting.get(copy.id, "")
+                place = result.places.get(copy.id, "")
+                why = result.waiting.get(copy.id, "")
                 if awaits_image(copy, self.workers.get(copy.address), why):
                     # not `refused`: the pod that replaces this one must try the new revision
                     if copy.reason != why:
@@ -318,52 +328,52 @@ class PlacementMachine:
                     continue
                 if not place and may_stay(copy, self.workers.get(copy.address), self.draining):
                     place = copy.address
-                    effects += self._stay(item, copy, found.waiting[copy.id])
+                    effects += self._stay(item, copy, result.waiting[copy.id])
                 if place and (first := prepare(item, copy, place, kind)) is not None:
                     effects += first
                     continue
                 if place and copy.address not in ("", place):
-                    effects += self._take_away(copy)
+                    effects += self._unassign(copy)
                 if place and (not copy.address or item.is_outdated(copy)):
                     effects += self._start(item, copy, place, kind)
-                elif not place and copy.id in found.waiting:
-                    effects += self._take_away(copy)
-                    effects += self._wait(item, copy, found.waiting[copy.id])
+                elif not place and copy.id in result.waiting:
+                    effects += self._unassign(copy)
+                    effects += self._wait(item, copy, result.waiting[copy.id])
         return effects
 
-    def _hold(self, item: Item) -> Iterator[Effect]:
+    def _hold(self, item: ReplicaSet) -> Iterator[Effect]:
         for copy in item.planned:
             if copy.phase == "waiting":
                 yield from self._wait(item, copy, WORKERS_START)
 
-    def _wait(self, item: Item, copy: Copy, reason: str) -> Iterator[Effect]:
+    def _wait(self, item: ReplicaSet, copy: Copy, reason: str) -> Iterator[Effect]:
         reason += why_refused(copy, self.rejected)
         if (copy.phase, copy.reason) != ("waiting", reason):
             copy.phase, copy.reason = "waiting", reason
             yield Show(item.name, item.about(copy, reason) if self._settled else "")
 
-    def _stay(self, item: Item, copy: Copy, why: str) -> Iterator[Effect]:
+    def _stay(self, item: ReplicaSet, copy: Copy, why: str) -> Iterator[Effect]:
         """Report why a replica stays on a draining worker."""
         reason = f"it stays on {self.workers[copy.address].name}, which is being drained: {why}"
         if copy.reason != reason:
             copy.reason = reason
             yield Show(item.name, item.about(copy, reason))
 
-    def _seats(self, items: Iterable[Item]) -> list[Seat]:
+    def _candidates(self, items: Iterable[ReplicaSet]) -> list[Candidate]:
         """Return the workers with the capacity that other deployments leave free."""
-        asking = {item.name for item in items}
+        names = {item.name for item in items}
         others = [
             copy
             for item in self.items.values()
             for copy in item.wanted()
-            if copy.device or item.name not in asking
+            if copy.device or item.name not in names
         ]
         isolated = (copy for copy in others if self._suspects.group(copy.id))
         last_resort = {*self.busy, *(copy.address for copy in isolated)}
-        return free_seats(self.workers, self._modules, self.draining, others, last_resort)
+        return free_capacity(self.workers, self._modules, self.draining, others, last_resort)
 
     def _update(
-        self, item: Item, copy: Copy, address: str, kind: DeployKind = "nodes"
+        self, item: ReplicaSet, copy: Copy, address: str, kind: DeployKind = "nodes"
     ) -> list[Effect]:
         first = prepare(item, copy, address, kind)
         return self._start(item, copy, address, kind) if first is None else first
@@ -387,11 +397,11 @@ class PlacementMachine:
             copy.ordered = order.revision
             return [self._keep_running(item, copy, event.why)]
         if device := item.devices.get(copy.device):
-            return list(self._tend(item, device, order.kind))
+            return list(self._sync_instances(item, device, order.kind))
         return self._arrange([item], order.kind)
 
     def _start(
-        self, item: Item, copy: Copy, address: str, kind: DeployKind = "nodes"
+        self, item: ReplicaSet, copy: Copy, address: str, kind: DeployKind = "nodes"
     ) -> list[Effect]:
         runs_there = copy.phase in ("running", "updating") and copy.address == address
         copy.epoch += 1
@@ -421,7 +431,7 @@ class PlacementMachine:
             return effect
         return replace(effect, when_alone=self._pinning.order(copy, self.workers[effect.address]))
 
-    def _order_again(
+    def _resend_orders(
         self, copies: Iterable[Copy], newcomer: WorkerCard | None = None
     ) -> Iterator[Effect]:
         """Resend, in place, the orders of replicas whose offline behavior has changed."""
@@ -448,8 +458,8 @@ class PlacementMachine:
                 return list(self._retire(event))
             case Settled(away, last):
                 self._settled = True
-                groups = [e for item in self.items.values() for e in self._tend_group(item)]
-                return [*groups, *self._miss(away, last), *self._place_waiting()]
+                groups = [e for item in self.items.values() for e in self._sync_group(item)]
+                return [*groups, *self._mark_missing(away, last), *self._place_waiting()]
             case Joined():
                 return self._join(event)
             case Rejected(card, why):
@@ -458,7 +468,7 @@ class PlacementMachine:
                     self.rejected[card.name] = event
                 return self._place_waiting()
             case Lost():
-                return self._lose(event)
+                return self._on_lost(event)
             case Busy():
                 return self._note_busy(event)
             case Release(group, clears):
@@ -480,7 +490,7 @@ class PlacementMachine:
             case Refused():
                 return self._refuse(event)
             case Kept():
-                return self._keep(event)
+                return self._on_kept(event)
             case Move(name):
                 moved = self.copy(name)
                 return [] if moved and self.when_alone(moved) == "here" else self._move(name)
@@ -493,7 +503,7 @@ class PlacementMachine:
                 return self._place_waiting()
 
     def _load(self, event: Load) -> list[Effect]:
-        item = Item(event.name, event.revision, event.first_epoch, is_wanted=event.wanted)
+        item = ReplicaSet(event.name, event.revision, event.first_epoch, is_wanted=event.wanted)
         item.restore(event.epochs, event.cards)
         item.take(event.parts)
         self.items[event.name] = item
@@ -507,14 +517,14 @@ class PlacementMachine:
 
     def _want(self, event: Want) -> list[Effect]:
         item = self.items.setdefault(
-            event.name, Item(event.name, event.revision, event.first_epoch)
+            event.name, ReplicaSet(event.name, event.revision, event.first_epoch)
         )
         item.revision, item.is_wanted = event.revision, event.wanted
         effects = self._stop(item.take(event.parts))
         for card in self.workers.values() if item.group_parts else ():
             effects += enroll(item, card)
         if not event.wanted:
-            effects += [*self._stop(item.planned), *self._tend_group(item)]
+            effects += [*self._stop(item.planned), *self._sync_group(item)]
             return [*effects, Show(item.name, "stopped"), *self._use_freed()]
         for copy in item.wanted():
             revision = item.revision_of(copy) if copy.device else item.revision
@@ -523,9 +533,9 @@ class PlacementMachine:
                 copy.refused = 0
             if not copy.is_placed and copy.phase != "missing":
                 copy.phase, copy.reason = "waiting", ""
-        effects += self._tend_group(item, event.kind)
+        effects += self._sync_group(item, event.kind)
         effects += self._arrange([item], event.kind)
-        effects += self._order_again(item.planned)
+        effects += self._resend_orders(item.planned)
         freed = any(isinstance(effect, StopOn) for effect in effects)
         return [*effects, *(self._use_freed() if freed or self._short_of_resources else ())]
 
@@ -562,12 +572,12 @@ class PlacementMachine:
                     effects.append(Show(item.name, item.about(copy, copy.reason)))
         for hosted in event.hosted:
             effects += self._adopt(card, hosted)
-        effects += self._tend_device(card.name)
+        effects += self._sync_device(card.name)
         copies = [copy for item in self.items.values() for copy in item.planned]
         for copy in copies:
             if copy.phase == "missing" and self._pinning.is_home(copy, card):
-                effects += self._bring_home(copy, card)
-        return [*effects, *self._order_again(copies, card), *self._place_waiting()]
+                effects += self._restart_pinned(copy, card)
+        return [*effects, *self._resend_orders(copies, card), *self._place_waiting()]
 
     def _leave(self, address: str) -> Iterator[Effect]:
         """Forget a worker's previous process; the new one reports which replicas it runs."""
@@ -610,7 +620,7 @@ class PlacementMachine:
             )
         return effects
 
-    def _bring_home(self, copy: Copy, card: WorkerCard) -> list[Effect]:
+    def _restart_pinned(self, copy: Copy, card: WorkerCard) -> list[Effect]:
         """Stop waiting for a replica whose worker has returned without it."""
         copy.phase, copy.reason = "waiting", ""
         fits = copy.part is not None and card.matches(copy.part.placement.labels)
@@ -618,7 +628,7 @@ class PlacementMachine:
             return self._start(self.items[deployment_of(copy.id)], copy, card.address)
         return []
 
-    def _lose(self, event: Lost) -> list[Effect]:
+    def _on_lost(self, event: Lost) -> list[Effect]:
         self.draining.discard(event.address)
         self.busy.pop(event.address, None)
         if event.address not in self.workers:
@@ -644,7 +654,7 @@ class PlacementMachine:
                     "it; it starts elsewhere when its lease expires"
                 )
             effects.append(Show(item.name, item.about(copy, note)))
-        effects += self._tend_device(card.name)
+        effects += self._sync_device(card.name)
         return [*self._reminders(verdict), *effects, *self._place_waiting()]
 
     def _charge(self, copy: Copy, card: WorkerCard, lost: Lost, ids: Iterable[str]) -> bool:
@@ -686,14 +696,14 @@ class PlacementMachine:
                     "restarting: workers are also being lost without it, so it may not be the cause"
                 )
                 yield Show(item.name, item.about(copy, note))
-                yield from self._tend_device(copy.device)
+                yield from self._sync_device(copy.device)
 
-    def _reminders(self, verdict: Verdict) -> Iterator[Effect]:
+    def _reminders(self, verdict: Diagnosis) -> Iterator[Effect]:
         if verdict.group:
             yield Remind(verdict.wait_s, Release(verdict.group))
             yield Remind(MEMORY_S, Release(verdict.group, clears=True))
 
-    def _miss(
+    def _mark_missing(
         self, away: Mapping[str, WorkerCard], last: Mapping[str, WorkerCard]
     ) -> Iterator[Effect]:
         """Mark replicas as missing if they may still run where the previous server put them."""
@@ -708,7 +718,7 @@ class PlacementMachine:
             if self._pinning.awaits_home(copy, ended=True):
                 copy.missed, copy.reason = ("", 0.0), why_pinned(card.name)
             elif id in away and self.when_alone(copy) != "anywhere":
-                copy.missed = card.address, NEVER_HEARD
+                copy.missed = card.address, NEVER_SEEN
                 copy.reason = self.busy.get(card.address) or why_missing(card.name, self.rejected)
             else:
                 continue
@@ -741,7 +751,7 @@ class PlacementMachine:
         copy.faults, copy.reason = event.faults, copy.shortcoming
         note = f"running on {self.workers[copy.address].name}, revision {copy.runs}"
         self._pinning.confirm(copy)
-        return [Show(item.name, item.about(copy, note)), *self._order_again([copy])]
+        return [Show(item.name, item.about(copy, note)), *self._resend_orders([copy])]
 
     def _report(self, event: Reported) -> list[Effect]:
         copy = self.copy(event.name)
@@ -763,7 +773,7 @@ class PlacementMachine:
         note = item.about(copy, f"failed to start: {event.why}")
         return [Show(item.name, note), *self._place_waiting()]
 
-    def _keep(self, event: Kept) -> list[Effect]:
+    def _on_kept(self, event: Kept) -> list[Effect]:
         copy = self._awaited(event.name, event.epoch)
         if copy is None:
             return []
@@ -773,7 +783,7 @@ class PlacementMachine:
         self._pinning.confirm(copy)
         return [self._keep_running(item, copy, event.why)]
 
-    def _keep_running(self, item: Item, copy: Copy, why: str) -> Show:
+    def _keep_running(self, item: ReplicaSet, copy: Copy, why: str) -> Show:
         copy.refused = copy.ordered
         copy.reason = copy.refusal = (
             f"revision {copy.ordered} could not be applied, so revision {copy.runs} keeps "
@@ -788,17 +798,17 @@ class PlacementMachine:
         if copy.phase == "failed":
             self._acquit(copy)
             copy.phase, copy.reason = "waiting", ""
-            return [*self._tend_device(copy.device), *self._place_waiting()]
+            return [*self._sync_device(copy.device), *self._place_waiting()]
         item, address = self.items[deployment_of(copy.id)], event.address or copy.address
         if address != copy.address:
             asks = list(item.asks())
             if self.when_alone(copy) == "here" or any(ask.near or ask.apart for ask in asks):
                 return []  # its place is tied to its machine, or to that of others
-            seats = [seat for seat in self._seats([]) if seat.id == address]
+            candidates = [worker for worker in self._candidates([]) if worker.id == address]
             own = [ask for ask in asks if ask.id == copy.id]
-            if not plan(own, seats, {}, more_come=self._has_own_workers()).places:
+            if not plan(own, candidates, {}, more_come=self._has_own_workers()).places:
                 return []
-        return [*self._take_away(copy), *self._start(item, copy, address)]
+        return [*self._unassign(copy), *self._start(item, copy, address)]
 
     def _awaited(self, id: str, epoch: int) -> Copy | None:
         """Return the replica that awaits this start result; None if the result is stale."""

@@ -20,7 +20,7 @@ from vgd_kernel.services.cluster.card import WorkerCard
 Cause = Literal["crash", "stuck", "stopped", "unknown"]
 """A worker exited with an error; was blocked for too long; was killed or shut down; or unknown."""
 
-NEVER_HEARD = -math.inf
+NEVER_SEEN = -math.inf
 """The time of loss for a worker that only a previous server has reached."""
 
 
@@ -178,7 +178,7 @@ class Expired:
     """Single-instance replicas no longer run on an unreachable worker.
 
     Its lease has expired, so they are paused, or its process has exited. ``lost_at`` is the ``now``
-    of its `Lost` event, or `NEVER_HEARD` if this server has never reached it.
+    of its `Lost` event, or `NEVER_SEEN` if this server has never reached it.
     """
 
     address: str
@@ -306,7 +306,7 @@ class Place:
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class SaveDevice:
     """Persist the device that an instance belongs to; None if it no longer has one."""
 
     name: str
@@ -370,4 +370,4 @@ class PrepareOn:
     kind: DeployKind
 
 
-Effect = Place | PrepareOn | Record | StartOn | FollowOn | StopOn | Show | Remind
+Effect = Place | PrepareOn | SaveDevice | StartOn | FollowOn | StopOn | Show | Remind

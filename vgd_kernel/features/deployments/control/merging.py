@@ -11,10 +11,10 @@ from collections.abc import Collection, Container, Mapping, Sequence
 from itertools import zip_longest
 from typing import Any
 
-MOST_COPIES = 1024
+MAX_REPLICAS = 1024
 """The most replicas that a ``ref`` can distinguish while remaining a JavaScript safe integer."""
 
-_LONGEST = frozenset({"p50_us", "p99_us", "max_us", "cpu_share"})
+_MAX_METRICS = frozenset({"p50_us", "p99_us", "max_us", "cpu_share"})
 """Metrics that take the maximum across replicas; the others are summed."""
 
 _PORTS = frozenset({"ports"})
@@ -22,7 +22,7 @@ _PORTS = frozenset({"ports"})
 Json = dict[str, Any]
 
 
-class Merger:
+class FrameMerger:
     """Merges the live frames of one deployment's replicas.
 
     A node in several replicas gets the sum of their counters and rates, and the maximum of their
@@ -48,54 +48,54 @@ class Merger:
 
     def frames(self, frames: Sequence[tuple[str, Json]], nodes: Collection[str]) -> Json:
         """Return the frames of several replicas as one, which sums up each node only once."""
-        found: Json = {}
+        merged: Json = {}
         events = []
         for copy, frame in frames:
-            found |= (tagged := self.tagged(copy, frame))
+            merged |= (tagged := self.tagged(copy, frame))
             events += tagged.get("events", ())
             if "engines" in frame:
                 self._engines[copy] = frame["engines"]
         if events:
-            found["events"] = events
+            merged["events"] = events
         for key, of_copies, join in (
             ("nodes", self._nodes, _sum), ("metrics", self._metrics, _sum_metrics)
         ):  # fmt: skip
-            if key in found:
+            if key in merged:
                 for copy, frame in frames:
                     of_copies.setdefault(copy, {}).update(frame.get(key, {}))
-                found[key] = {
-                    id: join([known[id] for known in of_copies.values() if id in known])
+                merged[key] = {
+                    id: join([values[id] for values in of_copies.values() if id in values])
                     for id in dict.fromkeys(id for _, frame in frames for id in frame.get(key, ()))
                     if id in nodes or not nodes
                 }
-        if "engines" in found:
-            tabs = [tab for known in self._engines.values() for tab in known.items()]
+        if "engines" in merged:
+            tabs = [tab for values in self._engines.values() for tab in values.items()]
             # a tab that is split between workers counts as Node-RED's if any part is
-            found["engines"] = dict(sorted(tabs, key=lambda tab: tab[1]["engine"] != "python"))
-        return found
+            merged["engines"] = dict(sorted(tabs, key=lambda tab: tab[1]["engine"] != "python"))
+        return merged
 
     def keep(self, copies: Container[str]) -> None:
         """Forget all replicas except these."""
-        for known in (self._nodes, self._metrics, self._engines):
-            for gone in [copy for copy in known if copy not in copies]:
-                del known[gone]
+        for values in (self._nodes, self._metrics, self._engines):
+            for gone in [copy for copy in values if copy not in copies]:
+                del values[gone]
 
     def tagged(self, copy: str, value: Any) -> Any:
         """Return a replica's JSON data with the replica encoded in each ``ref``."""
         if copy not in self._copies:
             self._copies.append(copy)
-        return _tag(value, self._copies.index(copy) % MOST_COPIES)
+        return _tag(value, self._copies.index(copy) % MAX_REPLICAS)
 
     def untagged(self, ref: int) -> tuple[str, int]:
         """Decode a tagged ``ref`` into the replica's ID and the original ``ref``."""
-        number = ref % MOST_COPIES
-        return self._copies[number] if number < len(self._copies) else "", ref // MOST_COPIES
+        number = ref % MAX_REPLICAS
+        return self._copies[number] if number < len(self._copies) else "", ref // MAX_REPLICAS
 
 
 def _tag(value: Any, number: int) -> Any:
     if isinstance(value, Mapping):
         return {
-            key: item * MOST_COPIES + number
+            key: item * MAX_REPLICAS + number
             if key == "ref" and isinstance(item, int)
             else _tag(item, number)
             for key, item in value.items()
@@ -119,8 +119,8 @@ def _sum_metrics(nodes: list[Json]) -> Json:
     """Return the metrics of a node (`vgd_kernel.engine.metrics`) over its replicas."""
     if len(nodes) == 1:
         return nodes[0]
-    longest = {key: max(node[key] for node in nodes) for key in _LONGEST}
-    keys = {key for node in nodes for key in node} - _LONGEST - _PORTS
+    longest = {key: max(node[key] for node in nodes) for key in _MAX_METRICS}
+    keys = {key for node in nodes for key in node} - _MAX_METRICS - _PORTS
     summed = {key: sum(node.get(key, 0) for node in nodes) for key in keys}
     ports = [
         {**port[0], **{key: sum(each[key] for each in port) for key in ("sent", "rate", "bytes")}}

@@ -72,7 +72,7 @@ class MeshDirectory:
 
 
 @contextlib.asynccontextmanager
-async def leading(
+async def lead_mesh(
     settings: MeshSettings | None,
     identity: Identity | None,
     host: str,

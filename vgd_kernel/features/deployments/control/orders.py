@@ -8,10 +8,10 @@ import logging
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
-from vgd_kernel.features.deployments.bundling import Bundling
+from vgd_kernel.features.deployments.bundling import BundleManager
 from vgd_kernel.features.deployments.condition import faults_of
-from vgd_kernel.features.deployments.control.backlogs import BacklogBook
-from vgd_kernel.features.deployments.control.journals import JournalBook
+from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
+from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.legacy_faults import with_faults
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.machine_events import (
@@ -27,12 +27,12 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StartOn,
     StopOn,
 )
-from vgd_kernel.features.deployments.control.wirer import Wirer
+from vgd_kernel.features.deployments.control.wirer import WiringPublisher
 from vgd_kernel.features.deployments.copies import deployment_of, partition_of
 from vgd_kernel.features.deployments.folders import problems_of_old_worker
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import bring_packages
-from vgd_kernel.features.deployments.states import StateBook, parts, to_rows
+from vgd_kernel.features.deployments.states import StateWriter, split_state, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.type_names import named_for
 from vgd_kernel.features.serving.registry import Registry
@@ -57,13 +57,13 @@ _Prepared = tuple[list[Entry], tuple[Crossing, ...], dict[str, str]]
 logger = logging.getLogger(__name__)
 
 
-class Commander(Protocol):
+class ControllerApi(Protocol):
     """The part of the controller that `Orders` uses."""
 
     machine: PlacementMachine
     links: dict[str, Link]
-    backlogs: BacklogBook
-    bundling: Bundling
+    backlogs: BacklogTracker
+    bundling: BundleManager
     give: Callable[[Iterable[Entry]], list[Entry]]
     confine: Callable[[Revision, list[Entry]], tuple[list[Entry], dict[str, Any]]]
     types_of: Callable[[Revision], NodeTypes]
@@ -78,12 +78,12 @@ class Orders:
 
     def __init__(
         self,
-        controller: Commander,
+        controller: ControllerApi,
         store: Store,
-        journals: JournalBook,
+        journals: Journals,
         *,
-        states: StateBook,
-        wirer: Wirer,
+        states: StateWriter,
+        wirer: WiringPublisher,
         contexts: ContextSettings,
         tasks: TaskSet,
     ) -> None:
@@ -204,12 +204,12 @@ class Orders:
                     return  # it was stopped or deployed again meanwhile
             if self._controller.machine.copy(order.name) is None:
                 return  # it was removed meanwhile
-            *before, rest = parts(state)
+            *before, rest = split_state(state)
             for part in before:
                 await link.request(
                     "state", name=order.name, epoch=order.epoch, values=to_rows(part)
                 )
-            answer = await link.request(
+            response = await link.request(
                 "start",
                 name=order.name,
                 epoch=order.epoch,
@@ -235,12 +235,12 @@ class Orders:
             if not link.is_lost:  # otherwise the machine restarts it, as it may not be the cause
                 self._controller.post(Refused(order.name, order.epoch, str(error)))
         else:
-            problems = (*answer["problems"], *(problem.to_json() for problem in outdated))
-            faults = faults_of(with_faults(answer))
-            if answer["refused"]:
-                revision_kept, why = int(answer["revision"]), str(answer["refused"])
-                kept = Kept(order.name, order.epoch, revision_kept, why, problems, faults)
-                self._controller.post(kept)
+            problems = (*response["problems"], *(problem.to_json() for problem in outdated))
+            faults = faults_of(with_faults(response))
+            if response["refused"]:
+                running, why = int(response["revision"]), str(response["refused"])
+                event = Kept(order.name, order.epoch, running, why, problems, faults)
+                self._controller.post(event)
             else:
                 self._controller.post(Started(order.name, order.epoch, problems, faults))
             await self._restart_if_moved(order, revision)
@@ -265,7 +265,7 @@ class Orders:
             return await asyncio.to_thread(self._flow, revision, partition_of(order.name), device)
         except VgdError:
             if self._link_of(order.name, order.epoch) is link:
-                await self._ask(link, "stop", name=order.name)
+                await self._request(link, "stop", name=order.name)
             raise
 
     def _flow(self, revision: Revision, partition: str, device: str) -> _Prepared:
@@ -287,16 +287,16 @@ class Orders:
         epoch, seq = journal.seen(order.name)
         after = seq if epoch == order.epoch else 0
         version = await self._states.version(order.name, order.epoch)
-        await self._ask(link, "follow", name=order.name, after=after, state_version=version)
+        await self._request(link, "follow", name=order.name, after=after, state_version=version)
 
     async def _stop_on(self, order: StopOn) -> None:
         link = self._controller.links.get(order.address)
         if link is not None:
-            await self._ask(link, "stop", name=order.name, epoch=order.epoch)
+            await self._request(link, "stop", name=order.name, epoch=order.epoch)
             # its backlog precedes its successor's messages
             await self._controller.backlogs.look(link)
 
-    async def _ask(self, link: Link, op: str, **fields: Any) -> None:
+    async def _request(self, link: Link, op: str, **fields: Any) -> None:
         try:
             await link.request(op, **fields)
         except VgdError as error:

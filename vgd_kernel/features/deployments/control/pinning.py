@@ -16,7 +16,7 @@ from vgd_kernel.services.cluster.card import WorkerCard
 
 
 @dataclass(slots=True)
-class _Terms:
+class _LastOrder:
     """The last order of a replica; ``is_pinned``: its worker may be running it as ``here``."""
 
     card: WorkerCard
@@ -24,12 +24,12 @@ class _Terms:
     is_pinned: bool
 
 
-class Pinning:
+class OfflinePolicy:
     """Tracks the offline behavior that each replica was ordered with, and its worker."""
 
     def __init__(self) -> None:
         self._machines: dict[str, WorkerCard] = {}
-        self._terms: dict[str, _Terms] = {}
+        self._terms: dict[str, _LastOrder] = {}
 
     def meet(self, card: WorkerCard) -> None:
         """Remember a machine, even after it disconnects."""
@@ -67,7 +67,7 @@ class Pinning:
         """
         before, when_alone = self._terms.get(copy.id), self._choose(copy, card)
         stays = before is not None and before.is_pinned and before.card.address == card.address
-        self._terms[copy.id] = _Terms(card, when_alone, stays or when_alone == "here")
+        self._terms[copy.id] = _LastOrder(card, when_alone, stays or when_alone == "here")
         return when_alone if card.home else "once"
 
     def confirm(self, copy: Copy) -> None:
@@ -79,7 +79,7 @@ class Pinning:
         """Adopt another server's order; ``when_alone`` is None if the worker did not report it."""
         if when_alone is None or not card.home:
             when_alone = self._choose(copy, None)
-        self._terms[copy.id] = _Terms(card, when_alone, when_alone == "here")
+        self._terms[copy.id] = _LastOrder(card, when_alone, when_alone == "here")
 
     def is_outdated(self, copy: Copy, newcomer: WorkerCard | None = None) -> bool:
         """Return whether a replica needs a new order; only because of ``newcomer``, if given."""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.deployments.control.machine_events import Effect, PrepareOn, Show
-from vgd_kernel.features.deployments.copies import Copy, Item
+from vgd_kernel.features.deployments.copies import Copy, ReplicaSet
 from vgd_kernel.model.python_environment import BUILDING
 
 
-def prepare(item: Item, copy: Copy, address: str, kind: DeployKind) -> list[Effect] | None:
+def prepare(item: ReplicaSet, copy: Copy, address: str, kind: DeployKind) -> list[Effect] | None:
     """Return what to do before a replica is started on a worker; None if it can start now."""
     if copy.part is None or not copy.part.has_environment:
         return None

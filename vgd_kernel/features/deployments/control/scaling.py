@@ -19,10 +19,10 @@ SLOW_S = 0.25
 LONG_QUEUE = 1_000
 """Messages that wait in all queues of a worker."""
 
-AT_EASE = 0.7
+LIGHT_LOAD = 0.7
 """The load, in busy cores, below which a worker may get more; its flows share one core."""
 
-PRESSED_S = 3.0
+OVERLOAD_S = 3.0
 """Shorter bursts are ignored, because moving a replica costs a restart."""
 
 CALM_S = 60.0
@@ -90,10 +90,10 @@ Step = Grow | Relieve | Empty | End
 class Scaler:
     """Chooses scaling steps from readings that arrive about once a second."""
 
-    def __init__(self, least: int, most: int) -> None:
-        self._least = least
-        self._most = most
-        self._pressed_since: dict[str, float] = {}
+    def __init__(self, min_workers: int, max_workers: int) -> None:
+        self._min_workers = min_workers
+        self._max_workers = max_workers
+        self._overloaded_since: dict[str, float] = {}
         self._calm_since: float | None = None
         self._quiet_until = 0.0
 
@@ -103,29 +103,32 @@ class Scaler:
         if emptied is not None:
             return End(emptied.address)
         working = [reading for reading in readings if not reading.draining]
-        pressed = [reading for reading in working if reading.is_pressed]
-        self._pressed_since = {
-            r.address: self._pressed_since.get(r.address, now_s) for r in pressed
+        overloaded = [reading for reading in working if reading.is_pressed]
+        self._overloaded_since = {
+            r.address: self._overloaded_since.get(r.address, now_s) for r in overloaded
         }
-        calm = not pressed and sum(r.load for r in working) < AT_EASE * (len(working) - 1) / 2
+        calm = not overloaded and sum(r.load for r in working) < LIGHT_LOAD * (len(working) - 1) / 2
         if not calm or self._calm_since is None:
             self._calm_since = now_s if calm else None
-        step = None if now_s < self._quiet_until else self._choose(working, pressed, now_s)
+        step = None if now_s < self._quiet_until else self._choose(working, overloaded, now_s)
         if step is not None:
             self._quiet_until = now_s + PAUSE_S
         return step
 
     def _choose(
-        self, working: Sequence[Reading], pressed: Sequence[Reading], now_s: float
+        self, working: Sequence[Reading], overloaded: Sequence[Reading], now_s: float
     ) -> Step | None:
-        for reading in pressed:
-            if now_s - self._pressed_since[reading.address] < PRESSED_S or len(reading.queued) < 2:
+        for reading in overloaded:
+            if (
+                now_s - self._overloaded_since[reading.address] < OVERLOAD_S
+                or len(reading.queued) < 2
+            ):
                 continue
-            if any(not other.is_pressed and other.load < AT_EASE for other in working):
+            if any(not other.is_pressed and other.load < LIGHT_LOAD for other in working):
                 return Relieve(max(reading.queued, key=lambda copy: (reading.queued[copy], copy)))
-            if len(working) < self._most:
+            if len(working) < self._max_workers:
                 return Grow()
         is_calm = self._calm_since is not None and now_s - self._calm_since >= CALM_S
-        if is_calm and len(working) > self._least:
+        if is_calm and len(working) > self._min_workers:
             return Empty(max(working, key=lambda reading: reading.name).address)
         return None

@@ -7,19 +7,19 @@ from collections.abc import Collection, Iterable, Mapping
 
 from vgd_kernel.features.deployments.control.machine_events import Rejected
 from vgd_kernel.features.deployments.copies import Copy, machine_of
-from vgd_kernel.features.deployments.planner import WORKER_LABEL, Seat, missing_modules
+from vgd_kernel.features.deployments.planner import WORKER_LABEL, Candidate, missing_modules
 from vgd_kernel.services.cluster.card import WorkerCard
 
 LAST_RESORT_LOAD = 1_000_000
 
 
-def free_seats(
+def free_capacity(
     workers: Mapping[str, WorkerCard],
     modules: Mapping[str, frozenset[str]],
     draining: Collection[str],
     others: Iterable[Copy],
     last_resort: Collection[str] = (),
-) -> list[Seat]:
+) -> list[Candidate]:
     """Return the workers with the capacity that other replicas leave free.
 
     Args:
@@ -37,7 +37,7 @@ def free_seats(
             for key, amount in copy.part.placement.resources.items():
                 taken[copy.address, key] += amount
     return [
-        Seat(
+        Candidate(
             card.address,
             card.name,
             card.labels,

@@ -30,7 +30,7 @@ SHARED_LOSSES = 4
 WAIT_S = 10.0
 """How long an isolated replica waits for a dedicated worker, such as the lost one's successor."""
 
-LONGEST_WAIT_S = 60.0
+MAX_WAIT_S = 60.0
 """How long half of the candidates may be held back to see whether the loss recurs without them."""
 
 
@@ -63,11 +63,11 @@ class _Record:
     @property
     def can_be_tested(self) -> bool:
         """Whether its losses are frequent enough to wait for the next one."""
-        return 2 * self.period_s <= LONGEST_WAIT_S
+        return 2 * self.period_s <= MAX_WAIT_S
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
+class Diagnosis:
     """The result of analyzing a lost worker.
 
     Attributes:
@@ -89,9 +89,9 @@ class Suspects:
         self._numbers = itertools.count(1)
         self._changes = 0  # unexplained losses, and groups that came back
         self._waits: dict[int, tuple[int, float]] = {}  # by group: the changes before, the wait
-        self._witnesses: dict[str, tuple[float, frozenset[str]]] = {}
+        self._neighbors: dict[str, tuple[float, frozenset[str]]] = {}
 
-    def judge(self, lost: Lost, ids: Collection[str], *, may_split: bool = True) -> Verdict:
+    def judge(self, lost: Lost, ids: Collection[str], *, may_split: bool = True) -> Diagnosis:
         """Analyze the loss of a worker that ran some replicas.
 
         Args:
@@ -100,7 +100,7 @@ class Suspects:
             may_split: False if some of them are pinned, and so cannot be held back or moved.
         """
         if not ids or not lost.may_be_caused_by_a_flow:
-            return Verdict()
+            return Diagnosis()
         records = {id: self._records[id] for id in sorted(ids)}
         named = [id for id, r in records.items() if id in (lost.active or ()) and not r.is_pardoned]
         highest = max(record.rank for record in records.values())
@@ -118,18 +118,18 @@ class Suspects:
             # One loss may be a user's kill -9, and the flow must restart immediately.
             isolates = len(records[candidates[0]].charges) > 1 or lost.cause in ("crash", "stuck")
             return (
-                self._isolate(candidates, charged=candidates) if isolates else Verdict(candidates)
+                self._isolate(candidates, charged=candidates) if isolates else Diagnosis(candidates)
             )
         self._changes += 1
         if not may_split or count < {"stuck": 1, "crash": 2}.get(lost.cause, SHARED_LOSSES):
-            return Verdict()
+            return Diagnosis()
         rank, names = next(self._numbers), sorted(set(map(deployment_of, candidates)))
         for record in (records[id] for id in candidates):
             record.rank, record.group, record.is_waiting, record.is_tested = rank, 0, False, False
         half = names[: max(1, len(names) // 2)]
         return self._isolate([id for id in candidates if deployment_of(id) in half])
 
-    def _isolate(self, ids: Collection[str], charged: Collection[str] = ()) -> Verdict:
+    def _isolate(self, ids: Collection[str], charged: Collection[str] = ()) -> Diagnosis:
         group, wait_s = next(self._numbers), WAIT_S
         for record in (self._records[id] for id in ids):
             record.group, record.is_waiting, record.is_tested = group, True, False
@@ -137,7 +137,7 @@ class Suspects:
                 record.rank = 0
                 wait_s = max(wait_s, 2 * record.period_s)
         self._waits[group] = self._changes, wait_s
-        return Verdict(charged, group, wait_s)
+        return Diagnosis(charged, group, wait_s)
 
     def release(self, group: int) -> float:
         """Let a group share workers again; or return how much longer it has to wait."""
@@ -177,19 +177,19 @@ class Suspects:
         """Record that a replica has failed, and which others were on its last worker."""
         self._records[id].group = 0
         if not self._records[id].is_pardoned:
-            self._witnesses[id] = now, frozenset(neighbors)
+            self._neighbors[id] = now, frozenset(neighbors)
 
     def pardon(self, lost: Lost, ids: Collection[str]) -> list[str]:
         """Return the failed replicas whose former neighbors have lost a worker without them."""
         pardoned = [
             id
-            for id, (failed_at, neighbors) in self._witnesses.items()
+            for id, (failed_at, neighbors) in self._neighbors.items()
             if lost.may_be_caused_by_a_flow
             and lost.now - failed_at < MEMORY_S
             and not neighbors.isdisjoint(ids)
         ]
         for id in pardoned:
-            del self._witnesses[id]
+            del self._neighbors[id]
             self._records[id] = _Record(is_pardoned=True)
         return pardoned
 
@@ -204,7 +204,7 @@ class Suspects:
     def forget(self, id: str) -> None:
         """Drop the evidence against a replica that was changed, restarted or removed."""
         self._records.pop(id, None)
-        self._witnesses.pop(id, None)
+        self._neighbors.pop(id, None)
 
 
 def _with(times: list[float], now: float) -> list[float]:

@@ -21,7 +21,7 @@ class _Listing:
     last_s: float
 
 
-class Unreachable:
+class UnreachableWorkers:
     """Distinguishes workers that were never reachable from those that were lost. Pure."""
 
     def __init__(self) -> None:

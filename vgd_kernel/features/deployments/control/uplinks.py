@@ -29,7 +29,7 @@ from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.leading import Leading
+    from vgd_kernel.features.deployments.control.leading import Leadership
     from vgd_kernel.features.deployments.uplink.carrier import Streams
     from vgd_kernel.services.security.identity import Identity
     from vgd_kernel.services.security.names import Peer
@@ -46,7 +46,7 @@ logger = logging.getLogger(__name__)
 
 
 @dataclass(slots=True)
-class Device:
+class DialedDevice:
     """A worker that has dialed in.
 
     Attributes:
@@ -82,7 +82,7 @@ class Uplinks:
         self, links: Mapping[str, Link], see: Callable[[list[WorkerCard]], None], silent_s: float
     ) -> None:
         """``see`` opens links to workers, and ``silent_s`` is the minimum heartbeat timeout."""
-        self.devices: dict[str, Device] = {}
+        self.devices: dict[str, DialedDevice] = {}
         self._links = links
         self._addresses: dict[str, list[str]] = {}  # by mesh ID, the newest first
         self._is_deposed = False
@@ -91,7 +91,7 @@ class Uplinks:
         self._relays: dict[str, Multiplexer] = {}  # of directly linked workers, by their keys
         self._tasks = TaskSet("uplinks")
 
-    async def follow(self, leading: Leading) -> None:
+    async def follow(self, leading: Leadership) -> None:
         """Disconnect workers while another server may lead, because it cannot dial them."""
         while True:
             await leading.deposed()
@@ -145,7 +145,7 @@ class Uplinks:
             life = zlib.crc32(card.token.encode())
             card = replace(card, host=f"{card.name}@uplink", port=life, uplink=pace, embedded=False)
             multiplexer = Multiplexer(channel, is_dialer=False)
-            await self._serve_device(Device(card, peer, multiplexer, source))
+            await self._serve_device(DialedDevice(card, peer, multiplexer, source))
 
     async def _serve_relay(self, key: str, multiplexer: Multiplexer) -> None:
         self._relays[key] = multiplexer
@@ -155,7 +155,7 @@ class Uplinks:
             if self._relays.get(key) is multiplexer:
                 del self._relays[key]
 
-    async def _serve_device(self, device: Device) -> None:
+    async def _serve_device(self, device: DialedDevice) -> None:
         card = device.card
         if (before := self.devices.get(card.address)) is not None:
             before.multiplexer.close("it reconnected")

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from typing import Any
 
-from vgd_kernel.features.deployments.copies import Copy, Item, partition_of
+from vgd_kernel.features.deployments.copies import Copy, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.shifting import Split, is_shift
 from vgd_kernel.features.deployments.wires import TO_ALL
 from vgd_kernel.features.deployments.wires.shift import RECALLED
@@ -24,7 +24,7 @@ Json = dict[str, Any]
 
 def wiring_of(
     copy: str,
-    item: Item,
+    item: ReplicaSet,
     crossings: Iterable[Crossing],
     workers: Mapping[str, WorkerCard],
     split: Split | None = None,
@@ -38,33 +38,33 @@ def wiring_of(
         workers: The workers, by address.
         split: The traffic split, during a canary.
     """
-    mine = partition_of(copy)
-    found: Json = {"out": [], "in": [], "senders": {}}
+    partition = partition_of(copy)
+    wiring: Json = {"out": [], "in": [], "senders": {}}
     for crossing in crossings:
-        if crossing.origin == mine and split is not None and is_shift(crossing):
-            found["out"].append(_shifted(item.copies[copy], item, crossing, workers, split))
+        if crossing.origin == partition and split is not None and is_shift(crossing):
+            wiring["out"].append(_shifted(item.copies[copy], item, crossing, workers, split))
             if own := workers.get(item.copies[copy].address):  # it may take its messages back
-                found["senders"][own.wires_key] = own.name
-        elif crossing.origin == mine:
+                wiring["senders"][own.wires_key] = own.name
+        elif crossing.origin == partition:
             copies = [c for c in item.planned if partition_of(c.id) == crossing.to]
             key = copies[0].part.placement.partition_key if copies and copies[0].part else ""
             key = TO_ALL if crossing.to_all else key
             peers = [_peer(c, workers) for c in copies]
             if key in ("", TO_ALL):  # any replica, or all of them: do not wait for an absent one
                 peers = [peer for peer in peers if peer is not None]
-            found["out"].append({"crossing": asdict(crossing), "peers": peers, "key": key})
-        if crossing.to == mine:
-            found["in"].append(asdict(crossing))
+            wiring["out"].append({"crossing": asdict(crossing), "peers": peers, "key": key})
+        if crossing.to == partition:
+            wiring["in"].append(asdict(crossing))
             for sender in item.wanted():
                 card = workers.get(sender.address)
                 if card is not None and partition_of(sender.id) == crossing.origin:
-                    found["senders"][card.wires_key] = card.name
-    return found
+                    wiring["senders"][card.wires_key] = card.name
+    return wiring
 
 
 def receivers_of(
     copy: str,
-    item: Item,
+    item: ReplicaSet,
     crossing: Crossing,
     workers: Mapping[str, WorkerCard],
     split: Split | None,
@@ -75,7 +75,11 @@ def receivers_of(
 
 
 def _shifted(
-    copy: Copy, item: Item, crossing: Crossing, workers: Mapping[str, WorkerCard], split: Split
+    copy: Copy,
+    item: ReplicaSet,
+    crossing: Crossing,
+    workers: Mapping[str, WorkerCard],
+    split: Split,
 ) -> Json:
     """Return the ``out`` entry of a canary split: to the canary, or back to the sender."""
     peers = [_peer(c, workers) for c in item.wanted() if partition_of(c.id) == crossing.to]
@@ -94,6 +98,6 @@ def _peer(copy: Copy, workers: Mapping[str, WorkerCard]) -> list[Any] | None:
     return [card.wires_address, card.wires_key, copy.replica, *filter(None, [card.uplink])]
 
 
-def unled(wiring: Json) -> Json:
+def without_peers(wiring: Json) -> Json:
     """Return a wiring without peers, so that messages wait until receivers know the sender."""
     return {**wiring, "out": [{**out, "peers": []} for out in wiring["out"]]}

@@ -26,7 +26,7 @@ from vgd_kernel.system.http import origin_of
 OWN_PORTS = range(28_000, 30_000)
 """Below the ports that systems assign to outgoing connections, and below Kubernetes' node ports."""
 
-_MOST_TRIES = 50
+_MAX_TRIES = 50
 
 logger = logging.getLogger(__name__)
 
@@ -191,7 +191,7 @@ class Ports:
         holder = self._holders.of(self.state.own_port)
         if may_move and not (holder is not None and holder.role == "standby"):
             first = int.from_bytes(hashlib.sha256(bytes(self._file)).digest()[:4])
-            ports += (OWN_PORTS[(first + step) % len(OWN_PORTS)] for step in range(_MOST_TRIES))
+            ports += (OWN_PORTS[(first + step) % len(OWN_PORTS)] for step in range(_MAX_TRIES))
         for port in ports:
             try:
                 self._own = self._listen(port, routes)

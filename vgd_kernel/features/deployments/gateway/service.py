@@ -21,7 +21,7 @@ from vgd_kernel.features.deployments.copies import Copy, deployment_of
 from vgd_kernel.features.deployments.errors import RouteConflictError
 from vgd_kernel.features.deployments.gateway.declared import Route, declared_routes
 from vgd_kernel.features.deployments.gateway.ports import Ports
-from vgd_kernel.features.deployments.gateway.table import Row, Table, qualified_prefix
+from vgd_kernel.features.deployments.gateway.table import RouteTable, Row, qualified_prefix
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.model.network import AsgiApp
@@ -36,7 +36,7 @@ from vgd_kernel.system.http import origin_of
 from vgd_kernel.system.tasks import TaskSet, every
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.catalogue import Catalogue
+    from vgd_kernel.features.deployments.control.catalogue import Catalog
     from vgd_kernel.features.deployments.control.controller import Controller
     from vgd_kernel.features.deployments.link import Link
     from vgd_kernel.features.deployments.store.deployments import Revision
@@ -96,7 +96,7 @@ class Gateway:
 
     def __init__(
         self,
-        catalogue: Catalogue,
+        catalogue: Catalog,
         controller: Controller,
         revision: Callable[[str, int], Awaitable[Revision]],
     ) -> None:
@@ -110,14 +110,14 @@ class Gateway:
         self._declared: dict[str, list[Route]] = {}
         self._pending: dict[str, list[Route]] = {}  # admitted, but not stored yet
         self._workers: dict[str, _Worker] = {}
-        self._table = Table()
+        self._table = RouteTable()
         self._shown: dict[str, Addresses] = {}
         self._routes = Routes()
         self._routes.elsewhere = self._find
         self._turns: dict[str, itertools.count[int]] = {}
-        self._news = asyncio.Event()
+        self._changed = asyncio.Event()
         self._is_update_due = False
-        self._looking = asyncio.Lock()
+        self._front_lock = asyncio.Lock()
         self._tasks = TaskSet("gateway")
         controller.on_link, controller.on_routes = self._on_link, self._on_routes
 
@@ -130,7 +130,7 @@ class Gateway:
             await self._read(name)
         if ports.is_new:
             ports.state.is_inherited = any(self._declared.values())
-        await self._look_for_front(ports)
+        await self._find_front(ports)
         self._ports = ports
         await self._settle()
         self._tasks.spawn(every(CHECK_S, lambda: self._check(ports)))  # no event for a free port
@@ -157,9 +157,9 @@ class Gateway:
     async def _admit(self, name: str, revision: Revision) -> None:
         routes = await self._routes_of(revision)
         if routes and self._ports is not None:
-            await self._look_for_front(self._ports)
+            await self._find_front(self._ports)
         pending = (Row(other, r) for other, each in self._pending.items() for r in each)
-        table = Table((*self._table.rows, *pending))
+        table = RouteTable((*self._table.rows, *pending))
         held = {row.key: row for row in self._table.rows if row.deployment == name}
         for row in (Row(name, route) for route in routes):
             before = held.get(row.key)
@@ -271,8 +271,8 @@ class Gateway:
             for worker in self._workers.values()
         )
 
-    async def _look_for_front(self, ports: Ports) -> None:
-        async with self._looking:
+    async def _find_front(self, ports: Ports) -> None:
+        async with self._front_lock:
             if self._front is not None:
                 return
             holder = await ports.find_front()
@@ -297,7 +297,7 @@ class Gateway:
 
     async def _check(self, ports: Ports) -> None:
         if self._table.rows:
-            await self._look_for_front(ports)
+            await self._find_front(ports)
             await self._settle()
 
     # the table
@@ -369,11 +369,11 @@ class Gateway:
         names = sorted(self._with_routes(), key=seniority)
         ports = self._ports
         order = ports.state.claims if ports else [row.key for row in self._table.rows]
-        table = Table((row for name in names for row in self._rows_of(name)), order)
+        table = RouteTable((row for name in names for row in self._rows_of(name)), order)
         if table.rows != self._table.rows:
             self._table = table
-        news, self._news = self._news, asyncio.Event()
-        news.set()
+        changed, self._changed = self._changed, asyncio.Event()
+        changed.set()
         if ports is None:
             return
         # a declared route keeps its rank while its node is restarting
@@ -513,7 +513,7 @@ class Gateway:
         name, loop = row.deployment, asyncio.get_running_loop()
         deadline = loop.time() + WAIT_S
         while True:
-            news = self._news
+            changed = self._changed
             for copy in self._candidates(row, scope):
                 if (worker := self._workers.get(copy.address)) is not None:
                     with contextlib.suppress(UnreachableError):
@@ -524,7 +524,7 @@ class Gateway:
             if not is_coming or loop.time() >= deadline or not self._table.find(scope, name):
                 return await refuse(scope, send, 503, f'The deployment "{name}" is not running.')
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(news.wait(), deadline - loop.time())
+                await asyncio.wait_for(changed.wait(), deadline - loop.time())
 
     def _candidates(self, row: Row, scope: Any) -> list[Copy]:
         """Return the replicas that serve a route, in the order in which to try them."""

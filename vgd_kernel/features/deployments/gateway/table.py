@@ -47,7 +47,7 @@ def qualified_prefix(deployment: str) -> str:
     return f"/@{deployment}"
 
 
-class Table:
+class RouteTable:
     """The routes of all deployments.
 
     A route belongs to the deployment that claimed it first. A second claim is refused, with three

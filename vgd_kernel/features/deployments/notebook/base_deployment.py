@@ -216,23 +216,27 @@ class BaseDeployment(ExtendedRun):
             timeout_s: The timeout in seconds.
         """
         timeout_s = to_seconds(timeout_s)
-        return self._arrived(node, count, timeout_s)
+        return self._fetch_messages(node, count, timeout_s)
 
     def values(
         self, node: str | NodeId | None = None, *, count: int = 0, timeout_s: Duration = 10.0
     ) -> list[Any]:
         """Return the payloads of `messages`."""
         timeout_s = to_seconds(timeout_s)
-        return [msg.get("payload") for msg in self._arrived(node, count, timeout_s)]
+        return [msg.get("payload") for msg in self._fetch_messages(node, count, timeout_s)]
 
     def frame(
         self, node: str | NodeId | None = None, *, count: int = 0, timeout_s: Duration = 10.0
     ) -> pd.DataFrame:
         """Return the payloads as a DataFrame: one row per dict or value, tables concatenated."""
         timeout_s = to_seconds(timeout_s)
-        return payload_frame(msg.get("payload") for msg in self._arrived(node, count, timeout_s))
+        return payload_frame(
+            msg.get("payload") for msg in self._fetch_messages(node, count, timeout_s)
+        )
 
-    def _arrived(self, node: str | NodeId | None, count: int, timeout_s: float) -> ShownMessages:
+    def _fetch_messages(
+        self, node: str | NodeId | None, count: int, timeout_s: float
+    ) -> ShownMessages:
         """Fetch the messages, and warn the public method's caller about truncated values."""
         deadline = time.monotonic() + timeout_s
         arrived, cuts, after = ShownMessages(), list[str](), 0
@@ -269,8 +273,8 @@ class BaseDeployment(ExtendedRun):
         Args:
             span_s: The time window for counting debug messages, in seconds.
         """
-        told = self._server().messages(self.name, None, after=0, wait_s=0)["messages"]
-        times = [message["time"] for message in told]
+        messages = self._server().messages(self.name, None, after=0, wait_s=0)["messages"]
+        times = [message["time"] for message in messages]
         return draw(self.status(), times, until=time.time(), span_s=span_s)
 
     def stop(self) -> Self:
@@ -377,8 +381,8 @@ class BaseDeployment(ExtendedRun):
             ServerError: The stage is missing a variable or secret (status 409), or you do not have
                 permission to promote.
         """
-        asked = {"labels": read_labels(on), "replicas": replicas, "each": each}
-        placement = {key: value for key, value in asked.items() if value is not None} or None
+        fields = {"labels": read_labels(on), "replicas": replicas, "each": each}
+        placement = {key: value for key, value in fields.items() if value is not None} or None
         facts = self._server().promotion(self.name, to, placement, environment)
         print(Promotion(facts))  # noqa: T201 - a cell shows it before anything changes
         staged = self._server().promote(
@@ -396,14 +400,14 @@ class BaseDeployment(ExtendedRun):
         except ServerError as error:
             return f'<Deployment "{self.name}": {error}>'
         where = f" on {status['worker']}" if status.get("worker") else ""
-        why = status.get("reason") or self._news(status)
+        why = status.get("reason") or self._summary(status)
         reason = f" ({why})" if why else ""
         return (
             f'<Deployment "{self.name}" revision {status["revision"]}: '
             f"{status['state']}{where}{reason}>"
         )
 
-    def _news(self, status: Mapping[str, Any]) -> str:
+    def _summary(self, status: Mapping[str, Any]) -> str:
         """Return the rollout's status, the reason for being unhealthy, or the last verdict."""
         if rollout := status.get("rollout"):
             return f"{rollout['text']} {rollout['note']}".strip()
@@ -417,8 +421,8 @@ class BaseDeployment(ExtendedRun):
 
         display({"text/plain": repr(self), "text/html": self._repr_html_()}, raw=True)
         with suppress(ServerError):
-            picture = to_jsonable(self.figure().to_plotly_json())
-            display({"application/vnd.plotly.v1+json": picture}, raw=True)
+            chart = to_jsonable(self.figure().to_plotly_json())
+            display({"application/vnd.plotly.v1+json": chart}, raw=True)
 
     def _repr_html_(self) -> str:
         try:
@@ -431,7 +435,7 @@ class BaseDeployment(ExtendedRun):
             self.name,
             state=status["state"],
             # a fact would be truncated
-            about=status["reason"] if is_degraded else self._news(status),
+            about=status["reason"] if is_degraded else self._summary(status),
             facts={key: status.get(key) for key in ("revision", "worker", "labels")}
             | {"reason": "" if is_degraded else status.get("reason")},
             lines=(*url_lines(status), *status.get("url_notes", ())),

@@ -29,14 +29,14 @@ from vgd_kernel.system.rpc import PendingRequests
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
 
-AGAIN_S = 1.0
+RECONNECT_S = 1.0
 """The delay before a deployment's stream is reopened."""
 
-_following: WeakValueDictionary[tuple[str, str], Hosting] = WeakValueDictionary()
+_following: WeakValueDictionary[tuple[str, str], DeploymentView] = WeakValueDictionary()
 """The canvas that follows each deployment: the newest, because rerunning a cell leaves old ones."""
 
 
-class Hosting(RemoteRun):
+class DeploymentView(RemoteRun):
     """The part of a canvas backend that talks to the server.
 
     It implements `Questions` by forwarding the queries about a run to the deployment.
@@ -203,14 +203,14 @@ class Hosting(RemoteRun):
         about += [f"in {self.space}"] if self.space else []
         about += [f"on {status['worker']}"] if status["worker"] else []
         about += [status["reason"]] if status["reason"] else []
-        wanted = status["desired"] == "running"
+        is_wanted = status["desired"] == "running"
         self._post(
             {
-                "kind": "state", "where": "deployment", "running": wanted,
-                "waits": wanted and status["state"] in ("waiting", "failed"),
+                "kind": "state", "where": "deployment", "running": is_wanted,
+                "waits": is_wanted and status["state"] in ("waiting", "failed"),
                 "degraded": is_degraded,
                 "problems": status["problems"], "message": " · ".join(about),
-                "edited": wanted and self._edited,
+                "edited": is_wanted and self._edited,
                 "rollout": status.get("rollout"), "verdict": status.get("verdict", ""),
                 "urls": status.get("urls", []), "url_notes": status.get("url_notes", []),
             }
@@ -275,7 +275,7 @@ class Hosting(RemoteRun):
                     if self._flow.live is None:
                         self._post(_NOTHING)
                     return
-            await asyncio.sleep(AGAIN_S)
+            await asyncio.sleep(RECONNECT_S)
 
     async def _take(self, name: str, frame: dict[str, Any]) -> None:
         if frame["kind"] == "answer":
@@ -311,7 +311,7 @@ def _tabs(entries: Iterable[Mapping[str, Any]]) -> set[tuple[str, str]]:
 
 def attach(desk: Desk) -> None:
     """Let a canvas deploy its flow and show the deployment."""
-    desk.hosting = Hosting(desk)
+    desk.hosting = DeploymentView(desk)
 
 
 _NOTHING: Mapping[str, Any] = {

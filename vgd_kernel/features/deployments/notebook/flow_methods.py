@@ -119,10 +119,10 @@ class FlowDeployments(BaseFlow):
         from vgd_kernel.features.deployments.notebook.deployment import Deployment
 
         wait_s = to_seconds(wait_s)  # an invalid value must fail before anything is deployed
-        asked = {"labels": read_labels(on), "resources": resources, "replicas": replicas,
+        fields = {"labels": read_labels(on), "resources": resources, "replicas": replicas,
                  "partition_key": partition_key, "bring_packages": bring_packages,
                  "when_alone": when_alone, "each": each}  # fmt: skip
-        placement = {key: value for key, value in asked.items() if value is not None}
+        placement = {key: value for key, value in fields.items() if value is not None}
         name = name or self.name
         self.hand_over(
             name,
@@ -175,7 +175,7 @@ class FlowDeployments(BaseFlow):
             FlowInvalidError: The flow has errors; nothing was deployed.
             ServerError: No server is available, or it rejected the request.
         """
-        from vgd_kernel.features.deployments.notebook.canvas import Hosting
+        from vgd_kernel.features.deployments.notebook.canvas import DeploymentView
 
         self.settle()
         refuse(self.check(), strict=strict)
@@ -189,7 +189,7 @@ class FlowDeployments(BaseFlow):
         )  # fmt: skip
         for note in filter(None, (deployed.get("folder_note"), *deployed.get("warnings", ()))):
             logging.getLogger(__name__).warning('Deployment "%s": %s', name, note)
-        if self._desk is not None and isinstance(self._desk.hosting, Hosting):
+        if self._desk is not None and isinstance(self._desk.hosting, DeploymentView):
             self._desk.hosting.deployed(name, space)
             if deployed.get("warnings"):
                 self._desk.notify("warn", " ".join(deployed["warnings"]))

@@ -99,8 +99,8 @@ def _code(cls: type[FunctionNode], fields: Mapping[str, Any], open_fields: Seque
     texts = {field: literals.write(value) for field, value in fields.items()}
     for field in open_fields:
         texts[field] = f'msg.get("{ARGUMENTS}", {{}}).get("{field}", {texts[field]})'
-    given = [f"{field}={text}" for field, text in texts.items()]
-    call = f"{name}({', '.join([_WHOLE if cls.whole else _PAYLOAD, *given])})"
+    arguments = [f"{field}={text}" for field, text in texts.items()]
+    call = f"{name}({', '.join([_WHOLE if cls.whole else _PAYLOAD, *arguments])})"
     parts = ("\n".join(sorted(literals.imports)), needed.text(), source, _handle(cls, call))
     return "\n\n\n".join(part for part in parts if part) + "\n"
 

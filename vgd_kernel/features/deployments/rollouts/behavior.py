@@ -19,9 +19,9 @@ from vgd_kernel.features.deployments.probe import CROSSING, bucket_of
 from vgd_kernel.features.deployments.questions import SLOW_MS
 from vgd_kernel.features.deployments.rollouts.ends import End
 from vgd_kernel.features.deployments.rollouts.goals import Counts
-from vgd_kernel.features.deployments.rollouts.judge import MOST_SWING, Check, Verdict
+from vgd_kernel.features.deployments.rollouts.judge import MAX_SWING, Check, Verdict
 from vgd_kernel.features.deployments.rollouts.measures import (
-    LEAST_MESSAGES,
+    MIN_MESSAGES,
     Latency,
     Rate,
     Share,
@@ -50,11 +50,11 @@ OLDER_WORKER = "older worker"
 
 _CLASSES = ("5xx", "4xx", "3xx")
 _IN_NODE = ":node"
-_MOST_MARKS = 64
+_MAX_MARKS = 64
 
 
 @dataclass(frozen=True, slots=True)
-class _Finding:
+class _Result:
     """The result for one measure. ``is_suspect`` allows less for messages in transit."""
 
     key: str
@@ -118,7 +118,7 @@ class Behavior(BaseModel):
         in_node = self._latency(_IN_NODE).old
         for end in self.ends:
             latency, share = self._latency(end.old), self.shares[f"end:{end.old}"]
-            if latency.old.count < LEAST_MESSAGES or not latency.old.is_complete:
+            if latency.old.count < MIN_MESSAGES or not latency.old.is_complete:
                 is_quick = (
                     not end.waits and share.before.mean < 1.5 and in_node.quantile(0.99) < 0.1
                 )
@@ -137,8 +137,8 @@ class Behavior(BaseModel):
         old_messages, new_messages = old.get("messages", 0), new.get("messages", 0)
         at_s, old_total, new_total = self.marks[-1]
         self.marks.append((at_s + seconds, old_total + old_messages, new_total + new_messages))
-        if len(self.marks) > _MOST_MARKS:  # the older, the sparser
-            del self.marks[1 : _MOST_MARKS // 2 : 2]
+        if len(self.marks) > _MAX_MARKS:  # the older, the sparser
+            del self.marks[1 : _MAX_MARKS // 2 : 2]
         self.unpaired += new_messages
         for key, old_name, new_name in self._counted():
             share = self.shares[key]
@@ -172,7 +172,7 @@ class Behavior(BaseModel):
             is_keyed: The revisions get different keys.
             is_over: The time is up.
         """
-        aspects: dict[Aspect, list[_Finding]] = {"latency": list(self._of_latencies())}
+        aspects: dict[Aspect, list[_Result]] = {"latency": list(self._of_latencies())}
         if not self.has_older_worker:
             may_wait = "latency" in accepted
             aspects = {
@@ -183,21 +183,21 @@ class Behavior(BaseModel):
         threshold = math.log((len(self.shares) + 2 * len(self.latencies)) / ALPHA)
         now_s, before, self.proven_at_s = self.marks[-1][0], self.proven_at_s, {}
         checks = []
-        for aspect, findings in aspects.items():
+        for aspect, results in aspects.items():
             lasts_s = 0.0 if is_over and self.is_in_place else LASTS_S[aspect]
             changed = []
-            for finding in findings:
-                if finding.score >= threshold:
-                    since_s = self.proven_at_s[finding.key] = before.get(finding.key, now_s)
-                    changed += [finding] * (now_s - since_s >= lasts_s)
-            if findings and self.marks[-1][2]:
-                checks.append(_check(aspect, findings, changed, is_accepted=aspect in accepted))
+            for result in results:
+                if result.score >= threshold:
+                    since_s = self.proven_at_s[result.key] = before.get(result.key, now_s)
+                    changed += [result] * (now_s - since_s >= lasts_s)
+            if results and self.marks[-1][2]:
+                checks.append(_check(aspect, results, changed, is_accepted=aspect in accepted))
         return checks
 
     def _base(self, share: Share) -> Rate:
         return share.before if self.is_in_place else share.old
 
-    def _of_statuses(self, is_keyed: bool) -> Iterator[_Finding]:
+    def _of_statuses(self, is_keyed: bool) -> Iterator[_Result]:
         for each in _CLASSES:
             key, name = f"status_{each}", f"HTTP {each}"
             share = self.shares[key]
@@ -215,12 +215,12 @@ class Behavior(BaseModel):
                 before = share.before.messages
                 if always_fails(share.new.events, share.new.messages, before):
                     proof = math.inf
-                if before < LEAST_MESSAGES:
+                if before < MIN_MESSAGES:
                     is_suspect = True
                     text = f"{name}: {_percent(new)} of messages, with too few to compare"
-            yield _Finding(key, name, 100 * old, 100 * new, text, proof, is_suspect)
+            yield _Result(key, name, 100 * old, 100 * new, text, proof, is_suspect)
 
-    def _of_end(self, end: End, is_keyed: bool, may_wait: bool) -> _Finding:
+    def _of_end(self, end: End, is_keyed: bool, may_wait: bool) -> _Result:
         share, errors = self.shares[f"end:{end.old}"], self.shares["errors"]
         old, new = self._base(share).mean, share.new.mean
         name = f"messages that reach {end.name}" + ("" if end.new else " (removed)")
@@ -228,13 +228,13 @@ class Behavior(BaseModel):
         more_errors = (errors.new.mean - self._base(errors).mean) * max(1.0, old, new)
         proof, is_suspect = 0.0, False
         if end.aggregates and end.new and not self.is_in_place:
-            is_suspect = not share.new.events and share.old.events >= LEAST_MESSAGES
+            is_suspect = not share.new.events and share.old.events >= MIN_MESSAGES
         elif old != new and more_errors / (old - new) < 0.5:  # errors are judged by themselves
             proof, is_suspect = self._compare(share, self._lag_s(end), is_keyed, rare_factor=1.5)
             is_late = self._has_unknown_lag(end) or (may_wait and not share.new.events)
             if is_late and end.new and new < old:  # the messages may still come
                 proof = 0.0
-        return _Finding(f"end:{end.old}", name, 100 * old, 100 * new, text, proof, is_suspect)
+        return _Result(f"end:{end.old}", name, 100 * old, 100 * new, text, proof, is_suspect)
 
     def _has_unknown_lag(self, end: End) -> bool:
         own, crossing = self._latency(end.old).old, self._latency(CROSSING).old
@@ -274,7 +274,7 @@ class Behavior(BaseModel):
             if min(more[1], fewer[1]) <= 0:
                 return 0.0, 0.0
             own = score(more, fewer, factor, variance)
-            is_enough = min(more[0], more[1], fewer[1]) >= LEAST_MESSAGES
+            is_enough = min(more[0], more[1], fewer[1]) >= MIN_MESSAGES
             return own if is_enough else min(own, SUSPECT), more[0] / more[1] - fewer[0] / fewer[1]
 
         proof, (hint, visible_gap) = allowing(lag_s + IN_TRANSIT_S)[0], allowing(lag_s)
@@ -283,7 +283,7 @@ class Behavior(BaseModel):
             low, top = sorted((new.events, share.expected))
             if (new.events > share.expected) != is_more or top <= factor * low:
                 proof = hint = 0.0
-            if is_keyed and share.before.messages >= LEAST_MESSAGES:
+            if is_keyed and share.before.messages >= MIN_MESSAGES:
                 blame = _blame(share, variance)
                 if blame is None:
                     return 0.0, False
@@ -302,7 +302,7 @@ class Behavior(BaseModel):
             after = mark
         return old, new
 
-    def _of_latencies(self) -> Iterator[_Finding]:
+    def _of_latencies(self) -> Iterator[_Result]:
         names = {end.old: f"latency to {end.name}" for end in self.ends if not end.aggregates}
         names[_IN_NODE] = "time in a node"
         if not any(end.aggregates for end in self.ends):
@@ -314,12 +314,12 @@ class Behavior(BaseModel):
             median_s = latency.new.quantile(0.5)
             is_wide = median_s > max(latency.old.quantile(0.5) + 1, latency.old.quantile(0.9))
             proof, quantile = latency.slowdown(is_in_place=self.is_in_place)
-            if not latency.old.is_complete or latency.new.count < LEAST_MESSAGES:
+            if not latency.old.is_complete or latency.new.count < MIN_MESSAGES:
                 proof = min(proof, SUSPECT)
             old, new = (1000 * each.quantile(quantile) for each in (latency.old, latency.new))
             which = "median" if quantile == 0.5 else f"{100 * quantile:.0f}th percentile"
             text = f"{name} ({which}): {new:,.0f} ms vs. {old:,.0f} ms"
-            yield _Finding(f"latency:{key}", name, old, new, text, proof, is_wide)
+            yield _Result(f"latency:{key}", name, old, new, text, proof, is_wide)
 
 
 def _blame(share: Share, variance: float) -> float | None:
@@ -346,7 +346,7 @@ def _swing(mean: float, slices: Sequence[tuple[float, float]]) -> float:
             low, high = sorted((events, expected))
             noise = math.sqrt(high)  # a slice of few messages differs by chance
             ratios.append((high - noise) / (low + noise))
-    return min(max(ratios), MOST_SWING)
+    return min(max(ratios), MAX_SWING)
 
 
 def _in_node(counts: Counts, *, most: float) -> dict[int, float]:
@@ -364,12 +364,12 @@ def _in_node(counts: Counts, *, most: float) -> dict[int, float]:
 
 
 def _check(
-    aspect: Aspect, findings: list[_Finding], changed: list[_Finding], *, is_accepted: bool
+    aspect: Aspect, results: list[_Result], changed: list[_Result], *, is_accepted: bool
 ) -> Check:
-    suspects = [finding for finding in findings if finding.is_suspect or finding.score >= SUSPECT]
-    shown = (changed or suspects)[:3] or [max(findings, key=lambda finding: finding.old)]
+    suspects = [result for result in results if result.is_suspect or result.score >= SUSPECT]
+    shown = (changed or suspects)[:3] or [max(results, key=lambda result: result.old)]
     verdict: Verdict = "worse" if changed else "too little traffic" if suspects else "passed"
-    text = "; ".join(f"{finding.text} in the old revision" for finding in shown)
+    text = "; ".join(f"{result.text} in the old revision" for result in shown)
     if is_accepted and verdict != "passed":
         verdict, text = "passed", f"{text} (accepted)"
     return Check(

@@ -26,7 +26,7 @@ from pydantic import BaseModel, Field
 from vgd_kernel.features.deployments.rollouts.behavior import SERVER_ERRORS, Behavior
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
 from vgd_kernel.features.deployments.rollouts.judge import Check, Trial
-from vgd_kernel.features.deployments.rollouts.measures import LEAST_MESSAGES
+from vgd_kernel.features.deployments.rollouts.measures import MIN_MESSAGES
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, span_text
 
 START_LIMIT_S = 120.0
@@ -54,7 +54,7 @@ Ruling = Literal["judging", "passed", "too little traffic", "accepted", "aborted
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class Observation:
     """One observation of a deployment during a rollout.
 
     Attributes:
@@ -80,7 +80,7 @@ class Look:
     is_drained: bool = False
 
 
-class Course(BaseModel):
+class RolloutState(BaseModel):
     """The persisted state of a rollout in progress.
 
     Attributes:
@@ -160,7 +160,7 @@ class Course(BaseModel):
             return None
         return sorted({id for end in self.behavior.ends for id in (end.old, end.new) if id})
 
-    def step(self, look: Look, goals: Sequence[Goal]) -> None:
+    def step(self, look: Observation, goals: Sequence[Goal]) -> None:
         """Advance by one observation."""
         self.phase_s += look.passed_s
         self.obstacle = "" if look.is_ready else look.obstacle
@@ -202,7 +202,7 @@ class Course(BaseModel):
         if not self.goes_back:
             self._rule("rolled back", reason)
 
-    def _start(self, look: Look) -> None:
+    def _start(self, look: Observation) -> None:
         why = look.obstacle or "it did not start"
         if look.is_ready:
             self._enter("judging")
@@ -215,7 +215,7 @@ class Course(BaseModel):
         elif self.phase_s > START_LIMIT_S:
             self._rule("rolled back", f"it did not start within {START_LIMIT_S:g} s ({why})")
 
-    def _judge(self, look: Look, goals: Sequence[Goal]) -> None:
+    def _judge(self, look: Observation, goals: Sequence[Goal]) -> None:
         if look.new is None or self.held_for:
             return
         self.trial.failures = dict(look.failures)
@@ -223,23 +223,23 @@ class Course(BaseModel):
         is_over = self.judged_s >= self.plan.duration_s
         is_keyed = bool(self.sources and self.plan.key)
         self.checks = self.trial.checks(goals, is_keyed=is_keyed, is_over=is_over)
-        worse = self._saying("worse")
+        worse = self._texts("worse")
         behavior = self._behavior_checks(look, is_keyed=is_keyed, is_over=is_over)
         self.checks += behavior
         changed = [check for check in behavior if check.verdict == "worse"]
-        open_checks = self._saying("too little traffic", "no data")
+        open_checks = self._texts("too little traffic", "no data")
         is_test = self.plan.strategy == "ab" and bool(self.sources)
         if worse or any(check.name == SERVER_ERRORS or not self.sources for check in changed):
             options = " ".join(f"--accept {check.measure}" for check in changed)
             advice = "" if worse else f". If that is intended, deploy again with {options}"
-            self._rule("rolled back", self._saying("worse") + advice)
+            self._rule("rolled back", self._texts("worse") + advice)
         elif changed:
-            self.held_for = self._saying("worse")
+            self.held_for = self._texts("worse")
             self._enter("waiting")
-        elif is_test and not open_checks and (better := self._saying("better")):
+        elif is_test and not open_checks and (better := self._texts("better")):
             self._rule("passed", better)
         elif is_over and not open_checks and not is_test:
-            self._rule("passed", self._saying("passed", "better"))
+            self._rule("passed", self._texts("passed", "better"))
         elif is_over and not self.sources:
             self._rule("too little traffic", open_checks)
         elif is_over and self.phase == "judging":
@@ -247,7 +247,7 @@ class Course(BaseModel):
         if self.stage + 1 < len(self.plan.shares) and self._has_earned_more(behavior):
             self.stage += self.progress * len(self.plan.shares) >= self.stage + 1
 
-    def _behavior_checks(self, look: Look, *, is_keyed: bool, is_over: bool) -> list[Check]:
+    def _behavior_checks(self, look: Observation, *, is_keyed: bool, is_over: bool) -> list[Check]:
         if self.behavior is None or look.new is None:
             return []
         self.behavior.add(look.old, look.new, look.passed_s)
@@ -261,12 +261,12 @@ class Course(BaseModel):
             return bool(self.plan.key) and self.trial.old_messages >= NO_KEY_AFTER
         errors = (check for check in self.checks if check.measure == "errors")
         return (
-            self.trial.new_messages >= LEAST_MESSAGES
+            self.trial.new_messages >= MIN_MESSAGES
             and all((check.new or 0) < (check.old or 0) + MORE_ERRORS for check in errors)
             and all(check.verdict == "passed" for check in behavior)
         )
 
-    def _return(self, look: Look) -> None:
+    def _return(self, look: Observation) -> None:
         if look.trouble or (self.phase_s > RECALL_AFTER_S and not look.is_shifted):
             self.is_recalled = True
         self.calm_looks = self.calm_looks + 1 if look.is_shifted and look.is_drained else 0
@@ -275,7 +275,7 @@ class Course(BaseModel):
         if self.calm_looks >= 2 or (is_late and (look.is_shifted or not look.is_ready)):
             self._enter("over")
 
-    def _saying(self, *verdicts: str) -> str:
+    def _texts(self, *verdicts: str) -> str:
         return "; ".join(check.text for check in self.checks if check.verdict in verdicts)
 
     def _rule(self, ruling: Ruling, reason: str) -> None:
@@ -324,9 +324,9 @@ class Course(BaseModel):
                     "abort it."
                 )
             case "waiting":
-                why = self._saying("no data") or (
+                why = self._texts("no data") or (
                     f"too little traffic ({unsure})"
-                    if (unsure := self._saying("too little traffic"))
+                    if (unsure := self._texts("too little traffic"))
                     else "neither is better"
                 )
                 text = (

@@ -27,7 +27,7 @@ NO_EVIDENCE = (0.0,) * len(FACTORS)
 _MIXTURE = 0.25
 """The variance of the mixture over differences of means, in variances of one value."""
 
-_MOST_LOG = 69.0
+_MAX_LOG = 69.0
 """E-values are capped at 1e30, so that they stay finite in JSON."""
 
 
@@ -90,7 +90,7 @@ def of_events(logs: Sequence[float]) -> float:
     >>> of_events(add_events(NO_EVIDENCE, Tally(900, 9), Tally(100, 10), 0.25)) > 100
     True
     """
-    return sum(math.exp(min(log, _MOST_LOG)) for log in logs) / len(logs)
+    return sum(math.exp(min(log, _MAX_LOG)) for log in logs) / len(logs)
 
 
 def of_means(excess: float, weight: float, variance: float) -> float:
@@ -105,9 +105,9 @@ def of_means(excess: float, weight: float, variance: float) -> float:
         return 0.0
     spread = 1 + weight * _MIXTURE
     log = (excess * weight) ** 2 * _MIXTURE / (2 * variance * spread) - math.log(spread) / 2
-    return math.exp(min(log, _MOST_LOG))
+    return math.exp(min(log, _MAX_LOG))
 
 
-def most_events(events: float) -> float:
+def max_events(events: float) -> float:
     """Return the 99 % Poisson upper bound on the expected count, given an observed count."""
     return events + 2.4 * math.sqrt(events) + 4.6

@@ -17,7 +17,7 @@ from vgd_kernel.features.deployments.rollouts.evidence import (
     NO_EVIDENCE,
     Tally,
     add_events,
-    most_events,
+    max_events,
     of_events,
     of_means,
 )
@@ -27,20 +27,20 @@ from vgd_kernel.features.deployments.rollouts.measures import always_fails
 ALPHA = 0.01
 """The false positive rate: the share of rollouts without a difference that may be rolled back."""
 
-LEAST_EVENTS = 5
+MIN_EVENTS = 5
 """Fewer errors never cause a rollback, however clean the old revision was."""
 
-LEAST_VALUES = 10
+MIN_VALUES = 10
 """The variance of fewer values is unreliable."""
 
 CLEAR_FACTOR, CLEAR_RATE = 3.0, 0.01
 """A revision passes once the larger of three times the old rate and 1 % of the messages is
 implausible. With no errors at all, that takes 460 messages."""
 
-LEAST_CPU_MS = 0.1
+MIN_CPU_MS = 0.1
 """Handlers that run less often find colder caches; smaller differences come from that."""
 
-MOST_SWING = 4.0
+MAX_SWING = 4.0
 """In place, a bad revision cannot be distinguished from a bad period, so it may be as bad as the
 old one was at its worst. The cap keeps an earlier outage from excusing everything."""
 
@@ -108,32 +108,32 @@ class Comparison(BaseModel):
     def evidence(self, goal: Goal, tolerance: float) -> tuple[float, float]:
         """Return the e-values that the new revision is worse, and that it is better."""
         if goal.counts_events:
-            worse = of_events(self.more) if self.new.sum >= LEAST_EVENTS else 0.0
+            worse = of_events(self.more) if self.new.sum >= MIN_EVENTS else 0.0
             return worse, of_events(self.fewer)
-        if min(self.old.count, self.new.count) < LEAST_VALUES or not self.weight:
+        if min(self.old.count, self.new.count) < MIN_VALUES or not self.weight:
             return 0.0, 0.0
         excess = goal.sign * self.difference / self.weight
-        least = LEAST_CPU_MS if goal.measure == "cpu" else 0.0
-        margin = max(tolerance * abs(self.old.mean), least)
+        floor = MIN_CPU_MS if goal.measure == "cpu" else 0.0
+        margin = max(tolerance * abs(self.old.mean), floor)
         variance = self._variance()
         return (
             of_means(excess - margin, self.weight, variance),
-            of_means(-excess - least, self.weight, variance),
+            of_means(-excess - floor, self.weight, variance),
         )
 
     def is_enough(self, goal: Goal) -> bool:
         """Return whether a clear difference would have shown by now."""
         if goal.counts_events:
             clear = max(CLEAR_FACTOR * self.old.mean, CLEAR_RATE)
-            return most_events(self.new.sum) <= clear * self.new.count
+            return max_events(self.new.sum) <= clear * self.new.count
         if not self.old.count:  # there is only the limit
-            return self.new.count >= LEAST_VALUES
-        if min(self.old.count, self.new.count) < LEAST_VALUES or not self.weight:
+            return self.new.count >= MIN_VALUES
+        if min(self.old.count, self.new.count) < MIN_VALUES or not self.weight:
             return False
         deviation = math.sqrt(self._variance())
-        most = goal.sign * self.difference / self.weight + 2.4 * deviation / math.sqrt(self.weight)
+        upper = goal.sign * self.difference / self.weight + 2.4 * deviation / math.sqrt(self.weight)
         clear = max(2 * goal.tolerance * abs(self.old.mean), deviation / 10)
-        return most <= max(clear, LEAST_CPU_MS if goal.measure == "cpu" else 0.0, 1e-12)
+        return upper <= max(clear, MIN_CPU_MS if goal.measure == "cpu" else 0.0, 1e-12)
 
     def _variance(self) -> float:
         # the larger one: a rare large value in a small sample must not look like certainty
@@ -168,12 +168,12 @@ class Trial(BaseModel):
     @classmethod
     def begin(cls, goals: Sequence[Goal], former: Sequence[Goal], past: Sequence[Counts]) -> Trial:
         """Return a trial of the new goals, given those of the old revision and its last slices."""
-        known = {(goal.id, goal.expression) for goal in former}
+        old_goals = {(goal.id, goal.expression) for goal in former}
         strangers = {
             goal.id
             for goal in goals
             if goal.measure == "memory"  # a longer-running revision has accumulated more
-            or (goal.measure == "value" and (goal.id, goal.expression) not in known)
+            or (goal.measure == "value" and (goal.id, goal.expression) not in old_goals)
         }
         return cls(
             before={goal.id: goal.total(past) for goal in goals if goal.id not in strangers},
@@ -259,7 +259,7 @@ class Trial(BaseModel):
     def _has_moved(self, goal: Goal, old: Tally, new: Tally) -> bool:
         """Return whether the keys explain a difference: the combined mean is unchanged."""
         before = self.before.get(goal.id, Tally())
-        if before.count < LEAST_VALUES or not old.count:
+        if before.count < MIN_VALUES or not old.count:
             return False
         both = old.plus(new)
         blamed = goal.sign * (new.mean - old.mean) * new.count
@@ -295,7 +295,7 @@ def health(
             continue
         elif over >= len(goals) / ALPHA:
             verdict, text = "worse", _beyond(goal, tally)
-        elif tally.count < LEAST_VALUES:
+        elif tally.count < MIN_VALUES:
             verdict, text = "too little traffic", "too few messages to evaluate"
         else:
             verdict, text = "passed", goal.show(tally.mean)
@@ -308,7 +308,7 @@ def _swing(goal: Goal, past: Sequence[Counts]) -> float:
     tallies = [tally for tally in map(goal.observe, past) if tally.count and tally.sum]
     # less one deviation: a slice of few messages is high by chance
     highest = max(((t.sum - math.sqrt(t.sum)) / t.count / mean for t in tallies), default=1.0)
-    return min(max(1.0, highest), MOST_SWING)
+    return min(max(1.0, highest), MAX_SWING)
 
 
 def _is_beyond(goal: Goal, mean: float) -> bool:

@@ -1,9 +1,9 @@
-"""Builds a rollout's `Look` from the deployment's replicas and their metrics. Pure."""
+"""Builds a rollout's `Observation` from the deployment's replicas and their metrics. Pure."""
 
 from __future__ import annotations
 
-from vgd_kernel.features.deployments.copies import Copy, Item, is_canary
-from vgd_kernel.features.deployments.rollouts.course import Course, Look
+from vgd_kernel.features.deployments.copies import Copy, ReplicaSet, is_canary
+from vgd_kernel.features.deployments.rollouts.course import Observation, RolloutState
 from vgd_kernel.features.deployments.rollouts.readings import Reading
 from vgd_kernel.features.deployments.shifting import SLOTS, Split
 
@@ -11,7 +11,7 @@ LOSSES_IN_PLACE = 2
 """Lost workers before a revision is blamed; a canary is abandoned after the first."""
 
 
-def split_of(course: Course | None, revision: int) -> Split | None:
+def split_of(course: RolloutState | None, revision: int) -> Split | None:
     """Return the current traffic split; None without a canary."""
     if course is None or not course.sources or course.phase == "over":
         return None
@@ -40,7 +40,9 @@ def left_out(copy: Copy) -> dict[str, str]:
     }
 
 
-def look_at(item: Item, course: Course, reading: Reading, passed_s: float) -> Look:
+def observe(
+    item: ReplicaSet, course: RolloutState, reading: Reading, passed_s: float
+) -> Observation:
     """Return the current observation of a deployment."""
     copies, split = list(item.wanted()), split_of(course, item.revision)
     # on the way back only the canary matters: the other replicas are the ones that stay
@@ -54,7 +56,7 @@ def look_at(item: Item, course: Course, reading: Reading, passed_s: float) -> Lo
     slots = split.slots if split else 0
     # a canary gets its first message only after all replicas have begun to measure
     is_measured = split is None or course.phase != "starting" or reading.stable is not None
-    return Look(
+    return Observation(
         passed_s,
         is_ready=is_measured
         and all(c.phase == "running" and c.runs == item.revision_of(c) for c in copies),
@@ -69,7 +71,7 @@ def look_at(item: Item, course: Course, reading: Reading, passed_s: float) -> Lo
     )
 
 
-def _trouble(copy: Copy, course: Course, revision: int) -> str:
+def _trouble(copy: Copy, course: RolloutState, revision: int) -> str:
     if copy.phase == "failed" or copy.refused == revision:
         return f"it cannot run: {copy.reason}".rstrip(".")
     if course.sources and is_canary(copy.id) and (copy.was_lost or copy.phase == "missing"):

@@ -14,7 +14,7 @@ from pydantic import BaseModel, Field
 
 from vgd_kernel.features.deployments.probe import seconds_of
 
-LEAST_MESSAGES = 5
+MIN_MESSAGES = 5
 """Fewer messages or events than these prove nothing."""
 
 QUANTILES = (0.5, 0.9)
@@ -27,7 +27,7 @@ def always_fails(failures: float, messages: float, old_messages: float) -> bool:
     >>> always_fails(20, 20, 0), always_fails(3, 3, 0), always_fails(10, 20, 0)
     (True, False, False)
     """
-    return old_messages < 2 * LEAST_MESSAGES <= messages and failures >= 0.9 * messages
+    return old_messages < 2 * MIN_MESSAGES <= messages and failures >= 0.9 * messages
 
 
 def score(
@@ -166,7 +166,7 @@ class Latency(BaseModel):
         """
         best = 0.0, QUANTILES[0]
         old_count, new_count = self.old.count, self.new.count
-        for share in QUANTILES if old_count >= LEAST_MESSAGES else ():
+        for share in QUANTILES if old_count >= MIN_MESSAGES else ():
             usual_s = self.old.quantile(share)
             margin_s = max(1.0, usual_s / 2) if is_in_place else min(max(0.5, usual_s / 4), 1.0)
             slow = self.new.above(usual_s + margin_s), new_count

@@ -26,7 +26,7 @@ STRATEGIES: Mapping[Strategy, str] = {
     "waves": "update a growing share of a group's devices, and roll back if it is worse",
 }
 
-LONGEST_S = 30 * 86_400
+MAX_DURATION_S = 30 * 86_400
 """A longer duration is assumed to be a typo."""
 
 _DEFAULTS: Mapping[str, Mapping[str, Any]] = {
@@ -64,7 +64,7 @@ class RolloutPlan(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     strategy: Strategy = "at-once"
-    duration_s: Seconds = Field(default=0.0, ge=0, le=LONGEST_S, allow_inf_nan=False)
+    duration_s: Seconds = Field(default=0.0, ge=0, le=MAX_DURATION_S, allow_inf_nan=False)
     shares: tuple[Annotated[int, Field(ge=1, le=99)], ...] = Field(default=(), max_length=20)
     key: PathText = Field(default="", max_length=200)
     accept: tuple[Aspect, ...] = Field(default=(), max_length=20)

@@ -14,17 +14,17 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, Field
 
-from vgd_kernel.features.deployments.rollouts.course import Course, Ruling
+from vgd_kernel.features.deployments.rollouts.course import RolloutState, Ruling
 from vgd_kernel.features.deployments.rollouts.judge import Check
 from vgd_kernel.features.deployments.rollouts.model import Strategy
-from vgd_kernel.features.deployments.rollouts.wave_course import WaveCourse
+from vgd_kernel.features.deployments.rollouts.wave_course import WaveRollout
 
 DAY_S = 86_400
 
-MOST_DAYS = 400
+MAX_DAYS = 400
 """The days of uptime data that a revision retains, the same as for time series."""
 
-MOST_INCIDENTS = 1000
+MAX_INCIDENTS = 1000
 """The limit per revision; the oldest are dropped."""
 
 
@@ -75,7 +75,7 @@ class Outcome(BaseModel):
     promoted_from: str = ""
     days: dict[int, Day] = Field(default_factory=dict)
     incidents: list[tuple[float, float]] = Field(default_factory=list)
-    course: WaveCourse | Course | None = Field(default=None, union_mode="left_to_right")
+    course: WaveRollout | RolloutState | None = Field(default=None, union_mode="left_to_right")
 
     @property
     def has_failed(self) -> bool:
@@ -102,12 +102,12 @@ class Outcome(BaseModel):
         day.down_s += 0.0 if is_up else seconds
         day.degraded_s += seconds if is_degraded else 0.0
         day.unhealthy_s += 0.0 if is_healthy else seconds
-        if len(self.days) > MOST_DAYS:
+        if len(self.days) > MAX_DAYS:
             del self.days[min(self.days)]
 
     def recover(self, now: float, seconds: float) -> None:
         """Count an incident that has ended."""
-        self.incidents = [*self.incidents[1 - MOST_INCIDENTS :], (now, seconds)]
+        self.incidents = [*self.incidents[1 - MAX_INCIDENTS :], (now, seconds)]
 
     def to_json(self) -> dict[str, Any]:
         """Return it as ``openapi.yaml`` describes it."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.deployments.control.catalogue import Known
+from vgd_kernel.features.deployments.control.catalogue import DeploymentSpec
 from vgd_kernel.features.deployments.copies import Copy, is_canary
 from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
@@ -74,7 +74,7 @@ class Readings:
 
     async def read(
         self,
-        known: Known,
+        known: DeploymentSpec,
         goals: Sequence[Goal],
         ends: Sequence[str] | None = None,
         *,
@@ -109,10 +109,10 @@ class Readings:
             if link is not None and link.card.uplink == METERED:
                 link.attend()
         epochs = [copy.epoch for copy in copies]
-        asked = await asyncio.gather(*(self._ask(copy, args, ends) for copy in copies))
+        responses = await asyncio.gather(*(self._ask(copy, args, ends) for copy in copies))
         return {
             copy.id: answer
-            for copy, epoch, answer in zip(copies, epochs, asked, strict=True)
+            for copy, epoch, answer in zip(copies, epochs, responses, strict=True)
             if answer is not None and copy.epoch == epoch
         }
 
@@ -135,7 +135,12 @@ class Readings:
             return None
 
     def _reading(
-        self, known: Known, copies: Sequence[Copy], answers: dict[str, Json], *, has_memory: bool
+        self,
+        known: DeploymentSpec,
+        copies: Sequence[Copy],
+        answers: dict[str, Json],
+        *,
+        has_memory: bool,
     ) -> Reading:
         canaries = [copy for copy in copies if known.split and is_canary(copy.id)]
         stables = [copy for copy in copies if copy not in canaries]

@@ -1,4 +1,4 @@
-"""The rollout service: adds revisions, steps each `Course`, and applies its decisions.
+"""The rollout service: adds revisions, steps each `RolloutState`, and applies its decisions.
 
 A decision is written to the store before it is sent to the replicas, and the replicas are arranged
 from the stored state alone. So a restarted server resumes where the previous one stopped. Between
@@ -16,25 +16,25 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.deployments.control.catalogue import Catalogue
-from vgd_kernel.features.deployments.control.journals import JournalBook
+from vgd_kernel.features.deployments.control.catalogue import Catalog
+from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.machine_events import Restart
-from vgd_kernel.features.deployments.copies import Item, copy_id, is_canary, partition_of
+from vgd_kernel.features.deployments.copies import ReplicaSet, copy_id, is_canary, partition_of
 from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.group_status import listed
 from vgd_kernel.features.deployments.rollouts.behavior import Behavior
-from vgd_kernel.features.deployments.rollouts.course import Course
+from vgd_kernel.features.deployments.rollouts.course import RolloutState
 from vgd_kernel.features.deployments.rollouts.ends import ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Goal, goals_of
 from vgd_kernel.features.deployments.rollouts.history import History
 from vgd_kernel.features.deployments.rollouts.judge import Check, Trial, health
-from vgd_kernel.features.deployments.rollouts.looking import left_out, look_at, split_of
+from vgd_kernel.features.deployments.rollouts.looking import left_out, observe, split_of
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.outcomes import Outcome, last_good
 from vgd_kernel.features.deployments.rollouts.readings import Readings
-from vgd_kernel.features.deployments.rollouts.splitting import Splitting, splitting
-from vgd_kernel.features.deployments.rollouts.wave_course import WaveCourse, has_group, staging_of
+from vgd_kernel.features.deployments.rollouts.splitting import SplitPlan, plan_split
+from vgd_kernel.features.deployments.rollouts.wave_course import WaveRollout, has_group, staging_of
 from vgd_kernel.features.deployments.shifting import canary_partition
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
@@ -49,19 +49,19 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.controller import Controller
 
 
-LOOK_EVERY_S = 1.0
+POLL_S = 1.0
 """How often a rollout is judged."""
 
 BASELINE_S = 2.0
 """The latency of a revision that is about to be replaced in place is measured this long."""
 
-LONGEST_STEP_S = 5.0
+MAX_STEP_S = 5.0
 """A longer gap between two observations counts only this much, because nothing was evaluated."""
 
 TIMER_SLACK_S = 0.02
 """A timer may fire this much too early."""
 
-WRITE_COURSE_EVERY_S = 10.0
+WRITE_STATE_EVERY_S = 10.0
 """A server crash may lose this much of a rollout's evidence, but never a decision."""
 
 WRITE_TIMES_EVERY_S = 300.0
@@ -78,7 +78,7 @@ PLAIN_EVERY_S = 20.0
 
 
 @dataclass(slots=True)
-class Followed:
+class Monitor:
     """The in-memory monitoring state of one deployment.
 
     Attributes:
@@ -115,9 +115,9 @@ class Rollouts:
     def __init__(
         self,
         store: Store,
-        catalogue: Catalogue,
+        catalogue: Catalog,
         controller: Controller,
-        journals: JournalBook,
+        journals: Journals,
         clock: Callable[[], float],
     ) -> None:
         """Work with the parts of `Deployments`; ``clock`` gives wall-clock seconds."""
@@ -127,7 +127,7 @@ class Rollouts:
         self._journals = journals
         self._clock = clock
         self._history = History(store[OutcomeTable], clock)
-        self._followed: dict[str, Followed] = {}
+        self._monitors: dict[str, Monitor] = {}
         self.server_faults: Callable[[str], Sequence[Fault]] = lambda name: ()
 
     def outcome(self, name: str) -> Outcome | None:
@@ -171,7 +171,7 @@ class Rollouts:
 
     def health(self, name: str) -> dict[str, Any]:
         """Return a deployment's recent health according to its fitness functions."""
-        checks = self._followed[name].checks if name in self._followed else []
+        checks = self._monitors[name].checks if name in self._monitors else []
         broken = [check.text for check in checks if check.verdict == "worse"]
         unsure = [check.text for check in checks if check.verdict not in ("worse", "passed")]
         state = "unhealthy" if broken else "healthy" if checks and not unsure else "unknown"
@@ -205,7 +205,7 @@ class Rollouts:
             outcome.verdict, outcome.ended = "failed", self._clock()
             outcome.text = f"Revision {number} failed: {failed.reason}"
             self._history.touch(outcome)
-        followed = self._follow(name)
+        monitor = self._monitor(name)
         partitions = {partition_of(copy.id) for copy in copies}
         partitions.update(part.name for part in item.group_parts)
         running = [copy for copy in copies if copy.phase in ("running", "updating")]
@@ -219,49 +219,49 @@ class Rollouts:
         # while sources are starting, the status is unchanged: a new revision is not an outage
         is_up = is_ready or (has_no_failure and self._history.is_up(name))
         if not is_running:
-            followed.checks = []
+            monitor.checks = []
         self._history.watch(
             name,
             is_wanted=self._catalogue.get(name).row.desired == "running",
             is_up=is_up,
             is_degraded=is_running and not has_no_failure,
             has_failed=failed is not None,
-            is_healthy=all(check.verdict != "worse" for check in followed.checks),
+            is_healthy=all(check.verdict != "worse" for check in monitor.checks),
         )
 
-    def _follow(self, name: str) -> Followed:
-        if name not in self._followed:
-            self._followed[name] = Followed(Readings(self._controller))
-        return self._followed[name]
+    def _monitor(self, name: str) -> Monitor:
+        if name not in self._monitors:
+            self._monitors[name] = Monitor(Readings(self._controller))
+        return self._monitors[name]
 
     async def _goals(self, name: str, number: int) -> tuple[Goal, ...]:
-        followed = self._follow(name)
-        if followed.goals_of != number:
+        monitor = self._monitor(name)
+        if monitor.goals_of != number:
             revision = await asyncio.to_thread(self._store[DeploymentTable].revision, name, number)
             goals = await asyncio.to_thread(goals_of, revision.flow if revision else ())
-            followed.goals, followed.goals_of, followed.checks = goals, number, []
-        return followed.goals
+            monitor.goals, monitor.goals_of, monitor.checks = goals, number, []
+        return monitor.goals
 
     def _is_due(self, outcome: Outcome) -> bool:
-        followed = self._follow(outcome.flow)
-        is_plain = followed.goals_of == outcome.revision and followed.goals == (Goal(),)
-        return time.monotonic() - followed.looked_s >= (
+        monitor = self._monitor(outcome.flow)
+        is_plain = monitor.goals_of == outcome.revision and monitor.goals == (Goal(),)
+        return time.monotonic() - monitor.looked_s >= (
             PLAIN_EVERY_S if is_plain else HEALTH_EVERY_S
         )
 
-    async def _examine(self, outcome: Outcome) -> None:
+    async def _check_health(self, outcome: Outcome) -> None:
         """Check a deployment's health, and log when it changes."""
         name = outcome.flow
-        followed = self._follow(name)
-        followed.looked_s = time.monotonic()
+        monitor = self._monitor(name)
+        monitor.looked_s = time.monotonic()
         goals = await self._goals(name, outcome.revision)
         if name not in self._catalogue:
             return
-        reading = await followed.readings.read(self._catalogue.get(name), goals, is_routine=True)
+        reading = await monitor.readings.read(self._catalogue.get(name), goals, is_routine=True)
         if reading.stable is None or self.outcome(name) is not outcome:
             return
         before = self.health(name)["state"]
-        followed.checks = health(goals, followed.readings.past(outcome.revision), reading.failures)
+        monitor.checks = health(goals, monitor.readings.past(outcome.revision), reading.failures)
         now = self.health(name)
         if now["state"] != before and "unhealthy" in (before, now["state"]):
             level: LogLevel = "warn" if now["state"] == "unhealthy" else "info"
@@ -276,20 +276,20 @@ class Rollouts:
         await self._history.load()
         self._resumed = {outcome.flow for outcome in self._history.newest() if outcome.course}
         for outcome in self._history.newest():
-            self._divide(outcome)
+            self._update_catalog(outcome)
 
     async def run(self) -> None:
         """Monitor deployments and step their rollouts, until canceled."""
         tasks, written_s = TaskSet("rollouts"), time.monotonic()
         try:
             while True:
-                await asyncio.sleep(LOOK_EVERY_S)
+                await asyncio.sleep(POLL_S)
                 for outcome in self._history.newest():
                     self.notice(outcome.flow)
-                    followed = self._follow(outcome.flow)
-                    if not followed.is_busy and (outcome.course or self._is_due(outcome)):
-                        followed.is_busy = True
-                        tasks.spawn(self._look(outcome))
+                    monitor = self._monitor(outcome.flow)
+                    if not monitor.is_busy and (outcome.course or self._is_due(outcome)):
+                        monitor.is_busy = True
+                        tasks.spawn(self._poll(outcome))
                 if time.monotonic() - written_s > WRITE_TIMES_EVERY_S:
                     written_s = time.monotonic()
                     tasks.spawn(self.write())
@@ -307,7 +307,7 @@ class Rollouts:
 
     def changing(self, name: str) -> asyncio.Lock:
         """Return the lock that is held while a deployment is changed."""
-        return self._follow(name).lock
+        return self._monitor(name).lock
 
     def refuse_during(self, name: str) -> None:
         """Raise `DeploymentStateError` if a rollout is in progress."""
@@ -362,9 +362,9 @@ class Rollouts:
             devices=revision.devices,
         )
         self._history.append(outcome)
-        self._divide(outcome)
-        followed = self._follow(name)
-        followed.checks, followed.looked_s = [], time.monotonic()
+        self._update_catalog(outcome)
+        monitor = self._monitor(name)
+        monitor.checks, monitor.looked_s = [], time.monotonic()
         if before is None and (facts or outcome.text):
             await self._history.write([outcome])
         if outcome.course is not None and outcome.course.note:
@@ -464,50 +464,50 @@ class Rollouts:
     def forget(self, name: str) -> None:
         """Drop a deployment that was removed."""
         self._history.forget(name)
-        self._followed.pop(name, None)
+        self._monitors.pop(name, None)
         self._resumed.discard(name)
 
     # -- stepping a rollout --------------------------------------------------------------------
 
-    async def _begin(self, new: Revision, plan: RolloutPlan) -> Course:
+    async def _begin(self, new: Revision, plan: RolloutPlan) -> RolloutState:
         """Create the rollout state for a revision that is about to be added."""
         name = new.deployment
-        known, item = self._catalogue.get(name), self._controller.machine.items.get(name)
+        spec, item = self._catalogue.get(name), self._controller.machine.items.get(name)
         copies = list(item.wanted()) if item is not None else []
         # the newest revision may have been refused, leaving an older one running
-        base = min((c.runs for c in copies if c.phase == "running"), default=known.row.revision)
+        base = min((c.runs for c in copies if c.phase == "running"), default=spec.row.revision)
         if plan.strategy == "waves":  # use the majority's revision, not a straggler's
             votes = Counter(c.startable(c.ordered) for c in copies if c.device and c.is_placed)
             base = max(sorted(votes, reverse=True), key=votes.__getitem__, default=base)
         old = await asyncio.to_thread(self._store[DeploymentTable].revision, name, base)
         assert old is not None, f"{name}: what runs is in the store"
         former, goals = await asyncio.to_thread(lambda: (goals_of(old.flow), goals_of(new.flow)))
-        readings = self._follow(name).readings
+        readings = self._monitor(name).readings
         if plan.strategy == "waves":
             trial, central = Trial.begin(goals, former, ()), [c for c in copies if not c.device]
-            course = await asyncio.to_thread(WaveCourse.begin, plan, old, new, trial)
+            course = await asyncio.to_thread(WaveRollout.begin, plan, old, new, trial)
             course.known_problems = tuple(id for copy in central for id in left_out(copy))
             course.devices = len({copy.device for copy in copies} - {""})
             course.take_baseline(await readings.ask(central, former))
             return course
-        await readings.read(known, former)
-        division = Splitting()
+        await readings.read(spec, former)
+        division = SplitPlan()
         if plan.splits and any(copy.phase in ("stopped", "failed") for copy in copies):
-            division = Splitting(note=f"Switched in place: revision {base} is not running.")
+            division = SplitPlan(note=f"Switched in place: revision {base} is not running.")
         elif plan.splits:
             when_alone = self._controller.machine.when_alone
             pinned = {partition_of(copy.id) for copy in copies if when_alone(copy) == "here"}
-            division = await asyncio.to_thread(splitting, old, new, plan.key, installed(), pinned)
+            division = await asyncio.to_thread(plan_split, old, new, plan.key, installed(), pinned)
         ends = await asyncio.to_thread(ends_of, old.flow, new.flow)
         if not division.sources and any(each.get("messages") for each in readings.past(base)):
             ids = [end.old for end in ends]
-            await readings.read(known, former, ids)
+            await readings.read(spec, former, ids)
             await asyncio.sleep(BASELINE_S)
-            await readings.read(known, former, ids)
+            await readings.read(spec, former, ids)
         for copy in copies if division.sources else ():
             twin = copy_id(name, canary_partition(new.number, partition_of(copy.id)), copy.replica)
             await asyncio.to_thread(self._store[OutcomeTable].seed_copy, twin, copy.id)
-        return Course(
+        return RolloutState(
             plan=plan.model_copy(update={"key": division.key}),
             base=base,
             sources=division.sources,
@@ -517,54 +517,54 @@ class Rollouts:
             behavior=Behavior.begin(ends, readings.past(base), is_in_place=not division.sources),
         )
 
-    async def _look(self, outcome: Outcome) -> None:
-        followed = self._follow(outcome.flow)
+    async def _poll(self, outcome: Outcome) -> None:
+        monitor = self._monitor(outcome.flow)
         try:
             if outcome.course is None:
-                await self._examine(outcome)
+                await self._check_health(outcome)
                 return
-            if isinstance(outcome.course, WaveCourse):
-                passed_s = time.monotonic() - followed.looked_s
+            if isinstance(outcome.course, WaveRollout):
+                passed_s = time.monotonic() - monitor.looked_s
                 delay_s = outcome.course.waves.delay_s(passed_s)
-                if delay_s and passed_s + delay_s < LONGEST_STEP_S:
+                if delay_s and passed_s + delay_s < MAX_STEP_S:
                     await asyncio.sleep(delay_s + TIMER_SLACK_S)
-            async with followed.lock:
+            async with monitor.lock:
                 if self.outcome(outcome.flow) is outcome and outcome.course is not None:
                     await self._step(outcome, outcome.course)
         except sqlite3.Error as error:
             logger.warning("The rollout of %s is waiting for the store: %s", outcome.flow, error)
         finally:
-            followed.is_busy = False
+            monitor.is_busy = False
 
-    async def _step(self, outcome: Outcome, course: Course) -> None:
+    async def _step(self, outcome: Outcome, course: RolloutState) -> None:
         name = outcome.flow
-        followed, known = self._follow(name), self._catalogue.get(name)
+        monitor, spec = self._monitor(name), self._catalogue.get(name)
         now_s = time.monotonic()
-        passed_s, followed.looked_s = min(now_s - followed.looked_s, LONGEST_STEP_S), now_s
+        passed_s, monitor.looked_s = min(now_s - monitor.looked_s, MAX_STEP_S), now_s
         item = self._controller.machine.items.get(name)
-        if item is None or known.row.desired != "running" or course.phase == "over":
+        if item is None or spec.row.desired != "running" or course.phase == "over":
             await self._decide(outcome, lambda course: None)
             return
         if any(copy.progress and copy.address for copy in item.wanted()):
             passed_s = 0.0  # a build has its own timeout, and a slow link is not a failure
         goals = await self._goals(name, outcome.revision)
-        if isinstance(course, WaveCourse):
+        if isinstance(course, WaveRollout):
             await self._step_waves(outcome, course, item, passed_s)
             return
-        reading = await followed.readings.read(known, goals, course.timed_ends)
+        reading = await monitor.readings.read(spec, goals, course.timed_ends)
         if name in self._resumed and reading.stable is not None:
             self._resumed.remove(name)  # the previous server may have counted some of this
             reading = replace(reading, stable=None, canary=None)
-        look = look_at(item, course, reading, passed_s)
+        look = observe(item, course, reading, passed_s)
         await self._decide(outcome, lambda course: course.step(look, goals))
 
     async def _step_waves(
-        self, outcome: Outcome, before: WaveCourse, item: Item, passed_s: float
+        self, outcome: Outcome, before: WaveRollout, item: ReplicaSet, passed_s: float
     ) -> None:
         if before.held_for:
             return
-        followed, course = self._follow(item.name), before.draft()
-        readings, goals = followed.readings, followed.goals
+        monitor, course = self._monitor(item.name), before.draft()
+        readings, goals = monitor.readings, monitor.goals
         due, current = course.due(item, passed_s), set(course.waves.current)
         timed, others = await asyncio.gather(
             readings.ask([c for c in due if c.device in current], goals, course.timed_ends),
@@ -576,7 +576,7 @@ class Rollouts:
             course.take_baseline(await readings.ask(copies, goals))
         await self._commit(outcome, before, course)
 
-    async def _decide(self, outcome: Outcome, change: Callable[[Course], None]) -> None:
+    async def _decide(self, outcome: Outcome, change: Callable[[RolloutState], None]) -> None:
         """Change a rollout's state, persist it, and then reconcile the deployment with it."""
         before = outcome.course
         assert before is not None, f"{outcome.flow}: a rollout is in progress"
@@ -584,7 +584,7 @@ class Rollouts:
         change(course)
         await self._commit(outcome, before, course)
 
-    async def _commit(self, outcome: Outcome, before: Course, course: Course) -> None:
+    async def _commit(self, outcome: Outcome, before: RolloutState, course: RolloutState) -> None:
         name = outcome.flow
         is_stopped = self._catalogue.get(name).row.desired != "running"
         if is_stopped and course.ruling != "judging":
@@ -596,22 +596,22 @@ class Rollouts:
         split = split_of(course, outcome.revision)
         has_moved = split != self._catalogue.splits.get(name)
         has_moved |= staging_of(course) != self._catalogue.stagings.get(name)
-        beats = (int(each.judged_s / WRITE_COURSE_EVERY_S) for each in (before, course))
+        beats = (int(each.judged_s / WRITE_STATE_EVERY_S) for each in (before, course))
         is_news = (course.phase, course.ruling) != (before.phase, before.ruling)
         if is_news or has_moved or len(set(beats)) > 1:
             await self._history.write([outcome.model_copy(update=fields)])
         for key, value in fields.items():
             setattr(outcome, key, value)
         self._history.touch(outcome)
-        self._tell(outcome, before, course)
+        self._log_change(outcome, before, course)
         if course.phase == "over":
             await self._conclude(outcome, course, is_stopped=is_stopped)
         elif has_moved:
-            self._divide(outcome)
+            self._update_catalog(outcome)
             await self.arrange(name)
         self.show(name)
 
-    def _tell(self, outcome: Outcome, before: Course, course: Course) -> None:
+    def _log_change(self, outcome: Outcome, before: RolloutState, course: RolloutState) -> None:
         has_stepped = (course.phase, course.share) != (before.phase, before.share)
         if course.ruling != before.ruling:
             self._note(outcome.flow, outcome.text, "warn" if outcome.has_failed else "info")
@@ -621,7 +621,7 @@ class Rollouts:
             level: LogLevel = "warn" if course.held_for else "info"
             self._note(outcome.flow, course.text(outcome.revision), level)
 
-    async def _conclude(self, outcome: Outcome, course: Course, *, is_stopped: bool) -> None:
+    async def _conclude(self, outcome: Outcome, course: RolloutState, *, is_stopped: bool) -> None:
         """Complete a rollout: make the surviving revision the newest, and remove the canary."""
         name = outcome.flow
         item = self._controller.machine.items.get(name)
@@ -656,7 +656,7 @@ class Rollouts:
         draft = replace(old, owner=owner, origin=old.origin.dated(old.created))
         await self.add(draft, RolloutPlan(), restores=old.number, text=text)
 
-    def _divide(self, outcome: Outcome) -> None:
+    def _update_catalog(self, outcome: Outcome) -> None:
         """Update the catalog with a deployment's canary split or wave staging."""
         if staging := staging_of(outcome.course):
             self._catalogue.stagings[outcome.flow] = staging

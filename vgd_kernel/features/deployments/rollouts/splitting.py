@@ -26,7 +26,7 @@ _NO_SOURCES = LISTENERS | {"comment", "link in", "tool"}
 _CONVERSING = frozenset({"ask a person", "chat in", "langgraph", "offer"})
 """These nodes' open conversations live in one replica, and would be lost with the canary."""
 
-_REMEMBERING = frozenset({"agent", "batch", "chat", "delay", "join", "rbe", "sort", "trigger"})
+_STATEFUL = frozenset({"agent", "batch", "chat", "delay", "join", "rbe", "sort", "trigger"})
 
 _OWN_CONTEXT = re.compile(r"\b(?:context|state)\s*(?:\.\s*\w|\[)")
 """Matches the use of node state in the code of a function or python node."""
@@ -38,7 +38,7 @@ STATE_STAYS = (
 
 
 @dataclass(frozen=True, slots=True)
-class Splitting:
+class SplitPlan:
     """The way that a rollout splits traffic.
 
     Attributes:
@@ -52,9 +52,9 @@ class Splitting:
     note: str = ""
 
 
-def splitting(
+def plan_split(
     old: Revision, new: Revision, key: str, registry: Registry, pinned: Collection[str] = ()
-) -> Splitting:
+) -> SplitPlan:
     """Return how traffic can be split between two revisions.
 
     Args:
@@ -69,7 +69,7 @@ def splitting(
     key = key or (keys.pop() if len(keys) == 1 else "")
     flows = running_nodes(old.flow), running_nodes(new.flow)
     sources = [{id for id, e in flow.items() if _is_source(e, registry)} for flow in flows]
-    remembering = next((e for flow in flows for e in flow.values() if _remembers(e)), None)
+    stateful = next((e for flow in flows for e in flow.values() if _is_stateful(e)), None)
     reasons = [
         *_unlike_placements(before, after, sources[0] & sources[1]),
         *_unlike_sources(old, new, {**flows[0], **flows[1]}, *sources),
@@ -85,16 +85,16 @@ def splitting(
             if entry["id"] in flows[1] and entry["id"] not in sources[1]
         ),
     ]
-    if remembering is not None and not key:
+    if stateful is not None and not key:
         reasons.append(
-            f"{mention(remembering)} is stateful, so related messages must reach the same "
+            f"{mention(stateful)} is stateful, so related messages must reach the same "
             "revision; specify a key, such as topic"
         )
     if not any(True for id in sources[1] for _ in wires_of(flows[1][id])):
         reasons.append("the flow has no wired source, such as an inject or mqtt in node")
     if reasons:
-        return Splitting(note=f"Switched in place: {reasons[0]}.")
-    return Splitting(tuple(sorted(sources[1])), key, STATE_STAYS if remembering else "")
+        return SplitPlan(note=f"Switched in place: {reasons[0]}.")
+    return SplitPlan(tuple(sorted(sources[1])), key, STATE_STAYS if stateful else "")
 
 
 def running_nodes(entries: list[Entry]) -> dict[str, Entry]:
@@ -116,16 +116,16 @@ def _is_source(entry: Entry, registry: Registry) -> bool:
     return False
 
 
-def _remembers(entry: Entry) -> bool:
+def _is_stateful(entry: Entry) -> bool:
     code = json.dumps([entry.get("func"), entry.get("code")])
-    return has_type(entry, *_REMEMBERING) or bool(contexts_of(entry) or _OWN_CONTEXT.search(code))
+    return has_type(entry, *_STATEFUL) or bool(contexts_of(entry) or _OWN_CONTEXT.search(code))
 
 
 def _unlike_placements(before: Cut, after: Cut, sources: set[str]) -> Iterator[str]:
-    def layout(whole: Cut) -> dict[str, object]:
+    def layout(revision: Cut) -> dict[str, object]:
         return {
             part.name: (part.placement.model_dump(), sources & {e["id"] for e in part.entries})
-            for part in whole.partitions
+            for part in revision.partitions
         }
 
     if layout(before) != layout(after):

@@ -37,7 +37,7 @@ TEST = "test"
 
 
 @dataclass(frozen=True, slots=True)
-class Promotion:
+class PromotionPlan:
     """A revision as it would run in a stage.
 
     Attributes:
@@ -129,7 +129,7 @@ async def prepare(
     *,
     placement: Placement | None = None,
     environment: Mapping[str, str] | None = None,
-) -> Promotion:
+) -> PromotionPlan:
     """Prepare the promotion of a deployment's newest revision, without changing anything.
 
     Args:
@@ -170,14 +170,14 @@ async def prepare(
           for problem in await asyncio.to_thread(secrets.missing, flow)),
     ]  # fmt: skip
     placement = placement or (present.placement if present else Placement())
-    return Promotion(
+    return PromotionPlan(
         source, stage, target, present, flow, placement, values, tuple(obstacles), outcome.verdict
     )
 
 
 async def promote(
     deployments: Deployments,
-    promotion: Promotion,
+    promotion: PromotionPlan,
     *,
     plan: RolloutPlan | None,
     owner: str,

@@ -12,7 +12,7 @@ from typing import Any
 
 from pydantic import Field
 
-from vgd_kernel.features.deployments.copies import Copy, Device, Item, Staging
+from vgd_kernel.features.deployments.copies import Copy, Device, ReplicaSet, Staging
 from vgd_kernel.features.deployments.group_status import (
     device_state,
     instance_state,
@@ -20,10 +20,10 @@ from vgd_kernel.features.deployments.group_status import (
     members,
 )
 from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Behavior
-from vgd_kernel.features.deployments.rollouts.course import START_LIMIT_S, Course
+from vgd_kernel.features.deployments.rollouts.course import START_LIMIT_S, RolloutState
 from vgd_kernel.features.deployments.rollouts.ends import End, ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
-from vgd_kernel.features.deployments.rollouts.judge import LEAST_EVENTS, Check, Trial
+from vgd_kernel.features.deployments.rollouts.judge import MIN_EVENTS, Check, Trial
 from vgd_kernel.features.deployments.rollouts.looking import LOSSES_IN_PLACE, left_out
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, span_text
 from vgd_kernel.features.deployments.rollouts.readings import PAST_S
@@ -36,13 +36,13 @@ from vgd_kernel.model.partitions import Cut, cut
 BROKEN_RATE = 0.5
 """A single device fails when its errors per message rise by this much."""
 
-ASKED_PER_LOOK, MOST_TURNS = 25, 4
+POLLED_PER_STEP, MAX_TURNS = 25, 4
 
 Answers = Mapping[str, Mapping[str, Any]]
 """The replicas' responses to ``run.fitness``, by ID. They count from their last update."""
 
 
-class WaveCourse(Course):
+class WaveRollout(RolloutState):
     """The persisted state of a rollout in waves.
 
     Attributes:
@@ -65,7 +65,7 @@ class WaveCourse(Course):
     _looks: int = 0
 
     @classmethod
-    def begin(cls, plan: RolloutPlan, old: Revision, new: Revision, trial: Trial) -> WaveCourse:
+    def begin(cls, plan: RolloutPlan, old: Revision, new: Revision, trial: Trial) -> WaveRollout:
         """Create the rollout state for a revision that is about to be added.
 
         Raises:
@@ -98,20 +98,20 @@ class WaveCourse(Course):
         soaked_s = (waves.number - 1) * waves.soak_s + min(waves.soaked_s, waves.soak_s)
         return min(1.0, soaked_s / self.plan.duration_s) if soaked_s > 0 else 0.0
 
-    def draft(self) -> WaveCourse:
+    def draft(self) -> WaveRollout:
         """Return a working copy for the next step. It shares the immutable per-device counts."""
         bare = self.model_copy(update={"before": {}, "after": {}})
         counts = {"before": dict(self.before), "after": dict(self.after)}
         return bare.model_copy(update=counts, deep=True)
 
-    def on_trial(self, item: Item) -> list[Copy]:
+    def on_trial(self, item: ReplicaSet) -> list[Copy]:
         """Return the replicas that run the new revision."""
         return [c for c in item.wanted() if c.phase == "running" and c.runs == item.revision]
 
-    def due(self, item: Item, passed_s: float) -> list[Copy]:
+    def due(self, item: ReplicaSet, passed_s: float) -> list[Copy]:
         """Return the replicas to poll now. Large groups take turns until the wave can end."""
         copies = self.on_trial(item)
-        turns = min(MOST_TURNS, 1 + len(copies) // ASKED_PER_LOOK)
+        turns = min(MAX_TURNS, 1 + len(copies) // POLLED_PER_STEP)
         if self.waves.soaked_s + passed_s >= self.waves.soak_s:
             return copies
         self._looks += 1
@@ -130,7 +130,9 @@ class WaveCourse(Course):
             past = [self.before[id] for id in answers]
             self.behavior = Behavior.begin(self.ends, past, is_in_place=True)
 
-    def look(self, item: Item, answers: Answers, goals: Sequence[Goal], passed_s: float) -> None:
+    def look(
+        self, item: ReplicaSet, answers: Answers, goals: Sequence[Goal], passed_s: float
+    ) -> None:
         """Advance by one observation, given the responses of the replicas that are `due`."""
         if self.held_for:
             return
@@ -162,7 +164,9 @@ class WaveCourse(Course):
                     unsure or self._saying("passed", "better"),
                 )
 
-    def _weigh(self, item: Item, answers: Answers, goals: Sequence[Goal], passed_s: float) -> None:
+    def _weigh(
+        self, item: ReplicaSet, answers: Answers, goals: Sequence[Goal], passed_s: float
+    ) -> None:
         trial = Trial(strangers=self.trial.strangers, judged_s=self.judged_s + passed_s)
         wave, latest = set(self.waves.current) - self.waves.failures.keys(), Counter[str]()
         for id, answer in answers.items():
@@ -220,7 +224,7 @@ class WaveCourse(Course):
         messages = counts.get("messages", 0)
         return f"{errors:,.0f} errors in {messages:,.0f} messages vs. {100 * old:.3g} % before"
 
-    def _health(self, item: Item, device: Device) -> DeviceHealth:
+    def _health(self, item: ReplicaSet, device: Device) -> DeviceHealth:
         state, reason = device_state(device)
         if state == "offline":
             return DeviceHealth("offline")
@@ -229,7 +233,7 @@ class WaveCourse(Course):
         healths = [self._copy_health(item, copy) for copy in device.wanted()]
         return min(healths, key=lambda each: ("failed", "pending", "healthy").index(each.state))
 
-    def _copy_health(self, item: Item, copy: Copy) -> DeviceHealth:
+    def _copy_health(self, item: ReplicaSet, copy: Copy) -> DeviceHealth:
         state, reason = instance_state(copy)
         if copy.phase == "failed" or copy.refused == item.revision:
             return DeviceHealth("failed", copy.reason)
@@ -244,7 +248,7 @@ class WaveCourse(Course):
         ]:
             return DeviceHealth("failed", problems[0])
         if errors := self._new_errors(copy.id):
-            is_clear = self.after[copy.id]["errors"] >= LEAST_EVENTS
+            is_clear = self.after[copy.id]["errors"] >= MIN_EVENTS
             return DeviceHealth("failed" if is_clear else "pending", errors)
         if copy.device and state != "running":
             return DeviceHealth("pending", reason)
@@ -252,7 +256,7 @@ class WaveCourse(Course):
             return DeviceHealth("pending", "it has not reported its metrics")
         return DeviceHealth("healthy")
 
-    def _central_trouble(self, item: Item, passed_s: float) -> str:
+    def _central_trouble(self, item: ReplicaSet, passed_s: float) -> str:
         """Return why a central part has failed; set ``obstacle`` if one is not ready."""
         self.obstacle = ""
         for copy in item.planned:
@@ -327,19 +331,19 @@ def _error_rate(counts: Counts) -> float:
     return counts.get("errors", 0) / max(1.0, counts.get("messages", 0))
 
 
-def _outline(whole: Cut) -> tuple[dict[str, bool], set[str]]:
-    parts = {part.name: part.placement.each for part in whole.partitions}
-    return parts, {crossing.id for crossing in whole.crossings}
+def _outline(layout: Cut) -> tuple[dict[str, bool], set[str]]:
+    parts = {part.name: part.placement.each for part in layout.partitions}
+    return parts, {crossing.id for crossing in layout.crossings}
 
 
-def _on_devices(whole: Cut) -> list[Entry]:
-    parts = (part for part in whole.partitions if part.placement.each)
+def _on_devices(layout: Cut) -> list[Entry]:
+    parts = (part for part in layout.partitions if part.placement.each)
     return list({entry["id"]: entry for part in parts for entry in part.entries}.values())
 
 
-def staging_of(course: Course | None) -> Staging | None:
+def staging_of(course: RolloutState | None) -> Staging | None:
     """Return which devices are to have the newest revision; None without waves."""
-    return course.staging if isinstance(course, WaveCourse) else None
+    return course.staging if isinstance(course, WaveRollout) else None
 
 
 def has_group(revision: Revision) -> bool:

@@ -17,9 +17,9 @@ class LogsHandler(VGDHandler):
         deployments = (await self.platform())[Deployments]
         after = int(self.query_number("after", 0))
         wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")
-        found = await deployments.journal(name).wait("log", after=after, timeout_s=wait_s)
-        logs = [{"seq": record.seq, **record.body} for record in found]
-        self.answer({"logs": logs, "next": found[-1].seq if found else after})
+        records = await deployments.journal(name).wait("log", after=after, timeout_s=wait_s)
+        logs = [{"seq": record.seq, **record.body} for record in records]
+        self.answer({"logs": logs, "next": records[-1].seq if records else after})
 
 
 ROUTES = [("/deployments/{name}/logs", LogsHandler)]

@@ -43,8 +43,8 @@ class MessagesHandler(VGDHandler):
         is_marked = wants_marked_numbers(self)
         journal = deployments.journal(name)
         id = await deployments.node_id(name, node) if node else ""
-        found = await journal.wait("debug", after=after, node=id, timeout_s=wait_s)
-        bodies = [record.body for record in found]
+        records = await journal.wait("debug", after=after, node=id, timeout_s=wait_s)
+        bodies = [record.body for record in records]
         if not is_marked:
             bodies = [
                 {**body, **{key: with_null_numbers(body[key]) for key in ("msg", "value")}}
@@ -52,8 +52,10 @@ class MessagesHandler(VGDHandler):
             ]
         if self.get_query_argument("exact", "") != "true":
             bodies = [without_exact(body) for body in bodies]
-        messages = [{"seq": record.seq, **body} for record, body in zip(found, bodies, strict=True)]
-        self.answer({"messages": messages, "next": found[-1].seq if found else after})
+        messages = [
+            {"seq": record.seq, **body} for record, body in zip(records, bodies, strict=True)
+        ]
+        self.answer({"messages": messages, "next": records[-1].seq if records else after})
 
     @allowed("deployments:run", share="deployment")
     async def post(self, name: str) -> None:
@@ -76,8 +78,8 @@ class QuestionsHandler(VGDHandler):
             value = await deployments.ask(name, body.question, body.args)
         else:
             node = await deployments.node_id(name, body.node)
-            asked = {"node": node, "name": body.question, "args": body.args}
-            value = await deployments.ask(name, "node.do", asked)
+            query = {"node": node, "name": body.question, "args": body.args}
+            value = await deployments.ask(name, "node.do", query)
         self.answer({"value": value if is_marked else with_null_cells(value)})
 
 

@@ -39,12 +39,26 @@ BASE = "X-VGD-Base"
 
 CONNECT_S = 10.0
 
-MOST_PLACES = 1000
+MAX_CACHED = 1000
 """The size of the cache of workers and passes, by offer and caller."""
 
-_ASKED = ("accept", "content-type", "if-none-match", "last-event-id", "traceparent", "tracestate")
-_ANSWERED = ("allow", "content-disposition", "content-type", "etag", "location", "retry-after")
-_OF_PROTOCOLS = ("a2a-", "mcp-")
+_REQUEST_HEADERS = (
+    "accept",
+    "content-type",
+    "if-none-match",
+    "last-event-id",
+    "traceparent",
+    "tracestate",
+)
+_RESPONSE_HEADERS = (
+    "allow",
+    "content-disposition",
+    "content-type",
+    "etag",
+    "location",
+    "retry-after",
+)
+_HEADER_PREFIXES = ("a2a-", "mcp-")
 
 Place = tuple[str, Mapping[str, str]]
 """The URL of an offer on its worker, and the headers that authenticate a caller there."""
@@ -76,7 +90,7 @@ class OffersHandler(VGDHandler):
         request = self.request
         before, _, below = request.path.partition(f"/{API}offers/")
         own = f"{request.protocol}://{request.host}{before}/{API}offers/{quote(name)}/{offer}"
-        headers = {**_only(request.headers, _ASKED), BASE: request.headers.get(BASE, own)}
+        headers = {**_only(request.headers, _REQUEST_HEADERS), BASE: request.headers.get(BASE, own)}
         try:
             answer = await self._ask(name, offer, "/".join(below.split("/")[2:]), headers)
         except (UnknownDeploymentError, UnknownNodeError):
@@ -90,7 +104,7 @@ class OffersHandler(VGDHandler):
             return
         async with answer:
             self.set_status(answer.status)
-            for key, value in _only(answer.headers, _ANSWERED).items():
+            for key, value in _only(answer.headers, _RESPONSE_HEADERS).items():
                 self.set_header(key, value)
             self.set_header("Content-Security-Policy", "sandbox")  # a flow wrote what follows
             self.set_header("X-Accel-Buffering", "no")
@@ -121,17 +135,17 @@ class OffersHandler(VGDHandler):
         tail = f"/{rest}?{query}".removesuffix("?")
         places: dict[tuple[str, str, str], Place] = self.settings.setdefault("vgd_offers", {})
         key = (name, offer, self.user)
-        if known := places.pop(key, None):
+        if cached := places.pop(key, None):
             with suppress(aiohttp.ClientConnectorError):  # nothing was sent: it has moved
                 answer = await self._send(
-                    URL(known[0] + tail, encoded=True), {**headers, **known[1]}
+                    URL(cached[0] + tail, encoded=True), {**headers, **cached[1]}
                 )
                 if answer.status not in (401, 404):
-                    places[key] = known
+                    places[key] = cached
                     return answer
                 answer.release()
         url_there, login = places[key] = await _find(platform, name, offer, self.user)
-        if len(places) > MOST_PLACES:
+        if len(places) > MAX_CACHED:
             del places[next(iter(places))]
         return await self._send(URL(url_there + tail, encoded=True), {**headers, **login})
 
@@ -160,13 +174,13 @@ async def _find(platform: Platform, name: str, offer: str, user: str) -> Place:
     revision = await deployments.revision(name, deployments.describe(name)["revision"])
     nodes = {address_of_entry(e): e["id"] for e in revision.flow if has_type(e, "offer")}
     if offer not in nodes:
-        known = ", ".join(nodes) or "a flow with an offer node"
-        raise UnknownNodeError(f'"{name}" has no endpoint {offer!r:.80}. Expected {known}.')
+        names = ", ".join(nodes) or "a flow with an offer node"
+        raise UnknownNodeError(f'"{name}" has no endpoint {offer!r:.80}. Expected {names}.')
     node = nodes[offer]
-    asked = {"node": node, "name": "pass", "args": {"caller": user}}
+    query = {"node": node, "name": "pass", "args": {"caller": user}}
     try:
         async with asyncio.timeout(3 * CONNECT_S):
-            token = await deployments.ask(name, "node.do", asked)
+            token = await deployments.ask(name, "node.do", query)
             listening = await deployments.ask(name, "run.http", {"node": node})
             upstream = await deployed_upstream(
                 platform, PageBody(path="", deployment=name, node=node)
@@ -181,7 +195,7 @@ def _only(headers: Mapping[str, str], names: tuple[str, ...]) -> dict[str, str]:
     return {
         name: value
         for name, value in headers.items()
-        if name.lower() in names or name.lower().startswith(_OF_PROTOCOLS)
+        if name.lower() in names or name.lower().startswith(_HEADER_PREFIXES)
     }
 
 

@@ -38,7 +38,7 @@ ROUTE = r"/vgd/api/pages/([\w-]+)(/.*)"
 TICKET_S = 12 * 3600.0
 """A ticket lasts for a work shift; a wall display should use the flows' own port."""
 
-MOST_TICKETS = 1000
+MAX_TICKETS = 1000
 """Beyond this many, the oldest ticket is dropped."""
 
 _HEADERS = {
@@ -100,7 +100,7 @@ class Tickets:
             name = secrets.token_urlsafe(24)
         self._names[key] = name
         self._tickets[name] = Ticket(path, upstream, time.monotonic() + TICKET_S)
-        if len(self._names) > MOST_TICKETS:
+        if len(self._names) > MAX_TICKETS:
             del self._tickets[self._names.pop(next(iter(self._names)))]
         return name
 

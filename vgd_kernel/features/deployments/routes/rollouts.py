@@ -7,8 +7,8 @@ from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
-from vgd_kernel.features.deployments.rollouts.outcomes import MOST_DAYS
-from vgd_kernel.features.deployments.rollouts.stages import Promotion, prepare, promote
+from vgd_kernel.features.deployments.rollouts.outcomes import MAX_DAYS
+from vgd_kernel.features.deployments.rollouts.stages import PromotionPlan, prepare, promote
 from vgd_kernel.features.deployments.routes.deployments import guard_stage
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.placement import Placement
@@ -101,7 +101,7 @@ class PromotionHandler(VGDHandler):
         )
 
 
-async def _prepare(handler: VGDHandler, name: str, body: StageBody) -> Promotion:
+async def _prepare(handler: VGDHandler, name: str, body: StageBody) -> PromotionPlan:
     platform = await handler.platform()
     return await prepare(
         platform[Deployments],
@@ -114,7 +114,7 @@ async def _prepare(handler: VGDHandler, name: str, body: StageBody) -> Promotion
 
 
 def _days(handler: VGDHandler) -> float:
-    return handler.query_number("days", DAYS, most=MOST_DAYS, unit="d") or DAYS
+    return handler.query_number("days", DAYS, most=MAX_DAYS, unit="d") or DAYS
 
 
 ROUTES = [

@@ -111,13 +111,13 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
             else:
                 await self._command(frame)
         except VgdError as error:
-            await self._tell(describe_error(400, error))
+            await self._send_error(describe_error(400, error))
         except (ValueError, KeyError, TypeError, AttributeError) as error:
             text = (
                 f'Invalid frame ({type(error).__name__}: {error}). Send {{"kind": "command", '
                 '"command": NAME, ...}.'
             )
-            await self._tell({"message": text, "reason": "BadFrame"})
+            await self._send_error({"message": text, "reason": "BadFrame"})
 
     async def _answer(self, frame: dict[str, Any]) -> None:
         """Run a query; a read-only user may run only read-only queries."""
@@ -150,7 +150,7 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
                     f"{command} requires a connection with a token. Reload the page, or send a "
                     "token."
                 )
-            await self._tell({"message": text, "reason": "Forbidden"})
+            await self._send_error({"message": text, "reason": "Forbidden"})
             return
         deployments = (await self.settings["vgd_platform"].get())[Deployments]
         match command:
@@ -166,7 +166,7 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
                 raise ValueError(f"unknown command {command!r}")
         note(self, "deployments:run", f"{command} {self.request.path}", 200)
 
-    async def _tell(self, error: dict[str, Any]) -> None:
+    async def _send_error(self, error: dict[str, Any]) -> None:
         await self.write_message(json.dumps({"kind": "notice", "level": "error", **error}))
 
     def on_close(self) -> None:

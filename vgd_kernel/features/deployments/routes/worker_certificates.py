@@ -14,19 +14,19 @@ from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.certificates import to_pem
 
-MOST_AT_ONCE = 1000
+MAX_BATCH = 1000
 
 
 class SigningBody(Body):
     """Certificate signing requests as PEM, by worker name."""
 
-    requests: dict[str, str] = Field(min_length=1, max_length=MOST_AT_ONCE)
+    requests: dict[str, str] = Field(min_length=1, max_length=MAX_BATCH)
 
 
 class RevokingBody(Body):
     """Names of workers."""
 
-    workers: list[str] = Field(min_length=1, max_length=MOST_AT_ONCE)
+    workers: list[str] = Field(min_length=1, max_length=MAX_BATCH)
 
 
 class _AuthorityHandler(VGDHandler):

@@ -313,8 +313,8 @@ def _deployment(row: tuple[Any, ...]) -> Deployment:
 def _revision(row: tuple[Any, ...]) -> Revision:
     name, number, flow, labels, environment, owner, created, strict, placement = row[:9]
     origin, devices = row[9:]
-    asked = Placement(labels=json.loads(labels), **json.loads(placement))
+    requirements = Placement(labels=json.loads(labels), **json.loads(placement))
     return Revision(
-        name, number, json.loads(flow), asked, json.loads(environment), owner, created,
+        name, number, json.loads(flow), requirements, json.loads(environment), owner, created,
         bool(strict), Origin.from_json(json.loads(origin)), parse_device_values(devices),
     )  # fmt: skip

@@ -53,14 +53,14 @@ class JournalTable:
             (deployment,),
         )
         records = [Record(seq, kind, node, json.loads(body)) for seq, kind, node, body in rows]
-        found = self._database.read(
+        cursors = self._database.read(
             "SELECT seq FROM journal_cursor WHERE deployment = ?", (deployment,)
         )
         sources = self._database.read(
             "SELECT copy, epoch, seq FROM journal_source WHERE deployment = ?", (deployment,)
         )
         return records, Cursor(
-            found[0][0] if found else 0, {copy: (epoch, seq) for copy, epoch, seq in sources}
+            cursors[0][0] if cursors else 0, {copy: (epoch, seq) for copy, epoch, seq in sources}
         )
 
     def append(
@@ -68,10 +68,10 @@ class JournalTable:
     ) -> bool:
         """Add records, keep the last ``size``, move the cursor; False for a removed deployment."""
         with self._database.transaction(local=True) as connection:
-            known = connection.execute(
+            row = connection.execute(
                 "SELECT 1 FROM deployment WHERE name = ?", (deployment,)
             ).fetchone()
-            if known is None:
+            if row is None:
                 return False
             connection.executemany(
                 "INSERT OR REPLACE INTO journal VALUES (?, ?, ?, ?, ?)",

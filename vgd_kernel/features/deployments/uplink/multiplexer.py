@@ -21,7 +21,7 @@ WINDOW_BYTES = 128 * 1024
 CHUNK_BYTES = 8 * 1024
 """Only a complete frame resets the timeout, so one must cross the slowest link within it."""
 
-MOST_STREAMS = 4096
+MAX_STREAMS = 4096
 
 LINK, WIRES, NOTICE = "link", "wires:", "notice:"
 """The stream names: to a worker's endpoint; to wires, with the receiver's ID if the server is to
@@ -52,7 +52,7 @@ class Multiplexer:
         self._numbers = itertools.count(2 + self._parity, 2)
         self._streams: dict[int, _Stream] = {}
         self._now = asyncio.get_running_loop().time
-        self._sent_s = self._heard_s = self._now()
+        self._sent_s = self._received_s = self._now()
 
     def open(self, name: str) -> Streams:
         """Open a stream; the peer closes it if it does not know the name.
@@ -60,8 +60,8 @@ class Multiplexer:
         Raises:
             ConnectionError: The connection has ended, or has too many streams.
         """
-        if self.why_closed or len(self._streams) >= MOST_STREAMS:
-            raise ConnectionError(self.why_closed or f"it has {MOST_STREAMS} open streams")
+        if self.why_closed or len(self._streams) >= MAX_STREAMS:
+            raise ConnectionError(self.why_closed or f"it has {MAX_STREAMS} open streams")
         number = next(self._numbers)
         self._send(_OPEN, number, name.encode()[:CHUNK_BYTES])
         return self._add(number, name)
@@ -94,7 +94,7 @@ class Multiplexer:
         try:
             reader = self._connection.reader
             while (frame := await read_framed(reader, 2 * CHUNK_BYTES)) and not self.why_closed:
-                self._heard_s = self._now()
+                self._received_s = self._now()
                 kind, number = _HEAD.unpack_from(frame)
                 self._receive(kind, number, frame[_HEAD.size :], accept)
         except (ValueError, struct.error, zlib.error) as error:
@@ -109,7 +109,7 @@ class Multiplexer:
         elif kind == _OPEN:
             if number in self._streams or number % 2 == self._parity:
                 raise ValueError("a stream number is in use")
-            if len(self._streams) < MOST_STREAMS:
+            if len(self._streams) < MAX_STREAMS:
                 name = data.decode(errors="replace")
                 accept(name, self._add(number, name))
             else:
@@ -124,13 +124,13 @@ class Multiplexer:
             stream.receive(data, is_deflated=kind == _DEFLATED)
 
     async def _watch(self, ping_s: float, silent_s: float) -> None:
-        while (now_s := self._now()) < self._heard_s + silent_s:
+        while (now_s := self._now()) < self._received_s + silent_s:
             if now_s >= self._sent_s + ping_s:
                 self._send(_PING, 0)
-            due_s = min(self._sent_s + ping_s, self._heard_s + silent_s)
+            due_s = min(self._sent_s + ping_s, self._received_s + silent_s)
             await asyncio.sleep(due_s - now_s)
             if self._now() - due_s > ping_s / 4:  # this end was blocked, and could not listen
-                self._heard_s = max(self._heard_s, self._now() - silent_s + ping_s)
+                self._received_s = max(self._received_s, self._now() - silent_s + ping_s)
         self.close(f"no heartbeat for {silent_s:g} s")
 
     def close(self, why: str) -> None:

@@ -21,9 +21,9 @@ from typing import Any
 
 from vgd_kernel.features.deployments.wires.frames import Ack, Open, channel_to
 from vgd_kernel.features.deployments.wires.lane import Lane
-from vgd_kernel.features.deployments.wires.link import Link, Peer
+from vgd_kernel.features.deployments.wires.link import Peer, PeerLink
 from vgd_kernel.features.deployments.wires.message_log import Label, MessageLog
-from vgd_kernel.features.deployments.wires.outlet_events import Batch, Bounds, Lost, Retry
+from vgd_kernel.features.deployments.wires.outlet_events import Batch, Bounds, Loss, Retry
 from vgd_kernel.system.durable_log import LogInUseError, is_in_use
 from vgd_kernel.system.files import write_private
 
@@ -49,7 +49,7 @@ class Backlog:
         label = lane.log.label
         self.lane = lane
         self.channel = lane.channel or label.channel
-        self.losses: list[Lost] = []
+        self.losses: list[Loss] = []
 
         def begin(number: int, attempt: int) -> Open:
             # a distinct name, or a newer epoch of its replica would fence it off
@@ -73,7 +73,7 @@ class Backlog:
     def press(self, lane: Lane, *, full: bool) -> None:
         """Do nothing: it has no sources."""
 
-    def lose(self, lost: Lost) -> None:
+    def lose(self, lost: Loss) -> None:
         """Record a loss, to report it to the server."""
         logger.error(
             "%d messages of %s could not be delivered: %s", lost.count, self.channel, lost.reason
@@ -100,7 +100,7 @@ class Backlogs:
         bounds: Bounds,
         new_lane: Callable[[MessageLog], Lane],
         make_open: Callable[[int, str, str, int, int], Open],
-        find_link: Callable[[Peer], Link],
+        find_link: Callable[[Peer], PeerLink],
     ) -> None:
         self.adopted: dict[str, Backlog] = {}
         self._folder = folder
@@ -206,7 +206,7 @@ class Backlogs:
         if before != backlog.channel:
             lane.renew()
 
-    def take_losses(self, name: str) -> list[Lost]:
+    def take_losses(self, name: str) -> list[Loss]:
         """Return a backlog's losses since the last call."""
         backlog = self.adopted[name]
         losses, backlog.losses = backlog.losses, []

@@ -18,18 +18,18 @@ from vgd_kernel.features.deployments.wires.frames import Answer, Open, channel_t
 from vgd_kernel.features.deployments.wires.lane import Lane
 from vgd_kernel.features.deployments.wires.link import (
     Detour,
-    Link,
     OpenDetour,
     Peer,
+    PeerLink,
     is_worth_dialing,
 )
 from vgd_kernel.features.deployments.wires.message_log import Label, MessageLog
-from vgd_kernel.features.deployments.wires.outlet_events import Bounds, Lost
+from vgd_kernel.features.deployments.wires.outlet_events import Bounds, Loss
 from vgd_kernel.features.deployments.wires.receiver import Receiver, TakeBatch
 from vgd_kernel.features.deployments.wires.sockets import (
     Authorize,
     LoopSocket,
-    doorkeeper,
+    authenticator,
     keep_freed_memory,
     listen,
     listen_for_relay,
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
-MOST_LENT = 10_000
+MAX_LENT = 10_000
 """The limit on HTTP responses that await an answer from other workers; the oldest is dropped."""
 
 CLOSE_LIMIT_MS = 500
@@ -100,9 +100,9 @@ class Exchange:
         self._bounds = bounds or Bounds()
         self._context = zmq.Context()
         self._context.linger = 0  # a process that exits without `close` does not wait
-        self._door = doorkeeper(self._context, authorize)
-        most_bytes = int(self._bounds.message_bytes * FRAME_OVERHEAD) + self._bounds.group_bytes
-        self._bind = partial(listen, self._context, keys, most_bytes=most_bytes)
+        self._authenticator = authenticator(self._context, authorize)
+        max_bytes = int(self._bounds.message_bytes * FRAME_OVERHEAD) + self._bounds.group_bytes
+        self._bind = partial(listen, self._context, keys, most_bytes=max_bytes)
         self._closing = False
         self.uplink, self.relay_port = "", 0
         self._open_relay: OpenDetour | None = None
@@ -112,7 +112,7 @@ class Exchange:
         # A log outlives the process, and an old message must not answer a new request.
         self._response_names = itertools.count(secrets.randbits(62))
         self.backlogs = Backlogs(folder, self._bounds, self._new_lane, self._open, self._link)
-        self._links: dict[Peer, Link] = {}
+        self._links: dict[Peer, PeerLink] = {}
         self._open_detour: OpenDetour | None = None
         self._receivers: dict[str, Receiver] = {}
         self._opened: dict[tuple[str, str], tuple[bytes, Open]] = {}  # by channel and lane
@@ -120,7 +120,7 @@ class Exchange:
         self._lent: OrderedDict[int, HttpResponse] = OrderedDict()
         self._packer = Packer(self._lend, self._bounds.message_bytes)
         self._arrow_packer = Packer(self._lend, self._bounds.message_bytes, arrow=True)
-        self._second_packer = Packer(self._lend, most_bytes)
+        self._second_packer = Packer(self._lend, max_bytes)
         self._unpacker = Unpacker()
 
     def _listen_at(self, host: str, port: int) -> LoopSocket:
@@ -137,7 +137,7 @@ class Exchange:
     def _receive_on(self, socket: zmq.Socket[bytes]) -> LoopSocket:
         self._router = socket
         self.relay_port = self.relay_port and listen_for_relay(socket)
-        return LoopSocket(socket, self._hear)
+        return LoopSocket(socket, self._on_frames)
 
     def move(self, host: str) -> None:
         """Listen on another address of this machine, on the same port where that is free."""
@@ -170,7 +170,7 @@ class Exchange:
                 receiver.hear(route, frame, ())
         return receiver
 
-    def _hear(self, frames: list[bytes]) -> None:
+    def _on_frames(self, frames: list[bytes]) -> None:
         route, head, *more = frames
         frame = read_by_receiver(head)
         if isinstance(frame, Open):
@@ -214,7 +214,7 @@ class Exchange:
         about: Mapping[str, Any] | None = None,
         backlog_epoch: int = 0,
         pressed: Callable[[bool], None] = lambda full: None,
-        lost: Callable[[Lost], None] = lambda lost: None,
+        lost: Callable[[Loss], None] = lambda lost: None,
         refused: Callable[[str], None] = logger.error,
     ) -> Wire:
         """Return the sending end of a wire, which continues the logs of an earlier run.
@@ -264,13 +264,13 @@ class Exchange:
     def _open(self, number: int, channel: str, lane: str, epoch: int, attempt: int) -> Open:
         return Open(number, channel, lane, epoch, f"{self._life}/{number}", attempt)
 
-    def _link(self, peer: Peer) -> Link:
+    def _link(self, peer: Peer) -> PeerLink:
         peer = replace(peer, copy=0)  # all replicas on a worker share the connection
         link = self._links.get(peer)
         if link is None:
             unused = self._links.__delitem__
             own = Peer(self.address, self.public_key, uplink=self.uplink)
-            link = Link(
+            link = PeerLink(
                 self._context, self._keys, peer, self._answered, unused,
                 partial(self._detour, peer), tries_direct=is_worth_dialing(peer, own),
             )  # fmt: skip
@@ -278,7 +278,7 @@ class Exchange:
         return link
 
     @property
-    def links(self) -> Mapping[Peer, Link]:
+    def links(self) -> Mapping[Peer, PeerLink]:
         """The connections to other workers."""
         return self._links
 
@@ -319,7 +319,7 @@ class Exchange:
     def _lend(self, response: HttpResponse) -> int:
         name = next(self._response_names)
         self._lent[name] = response
-        if len(self._lent) > MOST_LENT:
+        if len(self._lent) > MAX_LENT:
             self._lent.popitem(last=False)
         return name
 
@@ -370,6 +370,6 @@ class Exchange:
         await self.backlogs.close()
         for link in tuple(self._links.values()):
             link.close()
-        self._door.close()
+        self._authenticator.close()
         self._socket.close(CLOSE_LIMIT_MS)
         await asyncio.to_thread(self._context.term)

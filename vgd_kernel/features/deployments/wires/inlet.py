@@ -38,7 +38,7 @@ from vgd_kernel.features.deployments.wires.frames import (
 
 
 @dataclass(frozen=True, slots=True)
-class Said:
+class Received:
     """A frame arrived from a sender; ``route`` leads back to it."""
 
     route: bytes
@@ -71,7 +71,7 @@ class Ended:
     """The flow is stopping cleanly."""
 
 
-Event = Said | Handled | Answered | Ended
+Event = Received | Handled | Answered | Ended
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,8 +133,8 @@ class Inlet:
     def handle(self, event: Event) -> list[Effect]:
         """Apply an event, and return its effects in execution order."""
         match event:
-            case Said():
-                return self._hear(event.route, event.frame)
+            case Received():
+                return self._on_frame(event.route, event.frame)
             case Handled(take):
                 return self._acknowledge(take)
             case Answered():
@@ -147,7 +147,7 @@ class Inlet:
             case _:
                 assert_never(event)
 
-    def _hear(self, route: bytes, frame: ToReceiver) -> list[Effect]:
+    def _on_frame(self, route: bytes, frame: ToReceiver) -> list[Effect]:
         if isinstance(frame, Open):
             return self._open(route, frame)
         lane = self._routes.get((route, frame.stream))
@@ -178,7 +178,7 @@ class Inlet:
         return [
             self._welcome(lane),
             Reply(route, Ack(frame.stream, lane.acknowledged)),
-            *(self._again(lane, answer, body) for answer, body in lane.answers),
+            *(self._answer_reply(lane, answer, body) for answer, body in lane.answers),
         ]
 
     def _welcome(self, lane: _Lane) -> Reply:
@@ -190,8 +190,8 @@ class Inlet:
         if last <= lane.taken:
             return []
         if frame.settled is not None and frame.first > max(lane.taken, frame.settled) + 1:
-            is_told, lane.welcomed = lane.welcomed == lane.taken, lane.taken
-            return [] if is_told else [self._welcome(lane)]
+            is_reported, lane.welcomed = lane.welcomed == lane.taken, lane.taken
+            return [] if is_reported else [self._welcome(lane)]
         skip = max(0, lane.taken + 1 - frame.first)
         lane.taken = last
         lane.handling.append(last)
@@ -225,8 +225,8 @@ class Inlet:
             event.offset,
         )
         lane.answers.append((answer, event.body))
-        return [self._again(lane, answer, event.body)]
+        return [self._answer_reply(lane, answer, event.body)]
 
-    def _again(self, lane: _Lane, answer: Answer, body: bytes) -> Reply:
+    def _answer_reply(self, lane: _Lane, answer: Answer, body: bytes) -> Reply:
         """Return an answer addressed to the current connection."""
         return Reply(lane.route, msgspec.structs.replace(answer, stream=lane.stream), body)

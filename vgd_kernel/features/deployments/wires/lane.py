@@ -18,26 +18,26 @@ from vgd_kernel.features.deployments.wires.frames import (
 )
 from vgd_kernel.features.deployments.wires.outlet import Outlet
 from vgd_kernel.features.deployments.wires.outlet_events import (
+    Backpressure,
     Begin,
     Bounds,
     Connected,
     Disconnected,
+    Enqueued,
     Event,
-    Given,
-    Lost,
-    Press,
-    Refused,
+    Loss,
+    Rejection,
     Retry,
     Secured,
     Send,
-    Settled,
+    SettledUpTo,
     Sync,
     Synced,
 )
 from vgd_kernel.services.parcels import Parcel, join, values_apart
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.wires.link import Link
+    from vgd_kernel.features.deployments.wires.link import PeerLink
     from vgd_kernel.features.deployments.wires.message_log import MessageLog
 
 RETRY_S = 1.0
@@ -50,7 +50,7 @@ class Owner(Protocol):
     def press(self, lane: Lane, *, full: bool) -> None:
         """Handle the start or end of backpressure on a lane."""
 
-    def lose(self, lost: Lost) -> None:
+    def lose(self, lost: Loss) -> None:
         """Handle lost messages."""
 
     def refused(self, reason: str) -> None:
@@ -94,7 +94,7 @@ class Lane:
         self._last_with_arrow = self.outlet.last  # later ones are packed for this receiver
         self._waiters: deque[tuple[int, Callable[[], None]]] = deque()
         self._safe_waiters: deque[tuple[int, Callable[[], None]]] = deque()
-        self._link: Link | None = None
+        self._link: PeerLink | None = None
         self._retry: asyncio.TimerHandle | None = None
         self._open_s = time.monotonic()
         self._is_closed = False
@@ -126,7 +126,7 @@ class Lane:
         if self.given:
             parcels, self.given = self.given, []
             self.taken += len(parcels)
-            self.tell(Given(parcels))
+            self.tell(Enqueued(parcels))
 
     def when_settled(self, call: Callable[[], None]) -> bool:
         """Call back once all messages so far are settled; False if they already are."""
@@ -144,7 +144,7 @@ class Lane:
         self._safe_waiters.append((self.outlet.last, call))
         return True
 
-    def lead(self, link: Link | None) -> None:
+    def lead(self, link: PeerLink | None) -> None:
         """Switch to another connection."""
         if link is self._link:
             return
@@ -180,7 +180,7 @@ class Lane:
 
     def answered(self, answer: Answer) -> None:
         """Confirm an answer to a request."""
-        self._say(Heard(self.number, answer.number))
+        self._send(Heard(self.number, answer.number))
 
     def refused(self, reason: str) -> None:
         """Report that the other worker rejects this worker's connections."""
@@ -202,8 +202,8 @@ class Lane:
                     if batch.first <= self._last_with_arrow and not self.arrow:
                         parcels = [self._plain(parcel) for parcel in parcels]
                     frame = Data(self.number, batch.first, batch.count, self.outlet.settled)
-                    self._say(frame, join(parcels), *values_apart(parcels))
-                case Settled(upto):
+                    self._send(frame, join(parcels), *values_apart(parcels))
+                case SettledUpTo(upto):
                     while self._waiters and self._waiters[0][0] <= upto:
                         calls.append(self._waiters.popleft()[1])
                 case Secured(upto):
@@ -212,14 +212,14 @@ class Lane:
                 case Begin(attempt):
                     opening = self._begin(self.number, attempt)
                     self.channel = opening.channel
-                    self._say(opening)
+                    self._send(opening)
                 case Sync():
                     self.log.sync(effect, self._synced)
-                case Press(full):
+                case Backpressure(full):
                     self.owner.press(self, full=full)
-                case Lost():
+                case Loss():
                     self.owner.lose(effect)
-                case Refused(reason):
+                case Rejection(reason):
                     self.owner.refused(reason)
                 case _:
                     assert_never(effect)
@@ -233,7 +233,7 @@ class Lane:
             self._retry = asyncio.get_running_loop().call_later(RETRY_S, self.tell, Retry())
         self.tell(synced)
 
-    def _say(self, frame: ToReceiver, *more: bytes) -> None:
+    def _send(self, frame: ToReceiver, *more: bytes) -> None:
         if self._link is not None:  # anything lost with a connection is resent on the next
             self._link.send([write(frame), *more])
 

@@ -31,7 +31,7 @@ REFUSED_S = 0.25
 """The delay before redialing a worker that rejected us, which ZeroMQ does not do. After an outage,
 a worker often reconnects before the server has authorized it with the others."""
 
-REFUSALS_TOLD = 12
+REPORT_AT_REFUSALS = 12
 """After this many consecutive rejections (3 s), they are reported to the sending flow."""
 
 DETOUR_AFTER_S = 0.15
@@ -89,13 +89,13 @@ def is_worth_dialing(peer: Peer, own: Peer) -> bool:
     """
     if peer.public_key == own.public_key or not (peer.uplink or own.uplink):
         return True
-    theirs, ours = host_of(peer.address), host_of(own.address)
-    if is_loopback(theirs) or is_loopback(ours):
+    remote, local = host_of(peer.address), host_of(own.address)
+    if is_loopback(remote) or is_loopback(local):
         return False
     if METERED not in (peer.uplink, own.uplink):
         return True
-    subnet = ip_network((ours, 64 if ":" in ours else 24), strict=False)
-    return bool(peer.uplink and own.uplink) and ip_address(theirs) in subnet
+    subnet = ip_network((local, 64 if ":" in local else 24), strict=False)
+    return bool(peer.uplink and own.uplink) and ip_address(remote) in subnet
 
 
 class _Path:
@@ -105,17 +105,17 @@ class _Path:
         self,
         socket: zmq.Socket[bytes],
         address: str,
-        hear: Callable[[list[bytes]], None],
+        on_frames: Callable[[list[bytes]], None],
         changed: Callable[[str], None],
     ) -> None:
         self.is_up = False
         self._changed = changed
         self._watch = watch(socket, self._connect, self._lose)
-        self._tell_no_more = socket.disable_monitor
+        self._stop_monitor = socket.disable_monitor
         socket.connect(address)
         self._redial = partial(redial, socket, address)
         self._retry: asyncio.TimerHandle | None = None
-        self.socket = LoopSocket(socket, hear)
+        self.socket = LoopSocket(socket, on_frames)
 
     def _connect(self) -> None:
         self.is_up = True
@@ -130,12 +130,12 @@ class _Path:
     def close(self) -> None:
         if self._retry is not None:
             self._retry.cancel()
-        self._tell_no_more()  # first, or ZeroMQ's thread blocks on the closed monitor
+        self._stop_monitor()  # first, or ZeroMQ's thread blocks on the closed monitor
         self._watch.close()
         self.socket.close()
 
 
-class Link:
+class PeerLink:
     """A connection that reconnects automatically, and prefers the direct path."""
 
     def __init__(
@@ -173,7 +173,7 @@ class Link:
         self._direct = self._path(peer.address) if tries_direct else None
         self._detour: tuple[Detour, _Path] | None = None
         self._in_use: _Path | None = None
-        self._patience: asyncio.TimerHandle | None = None
+        self._detour_timer: asyncio.TimerHandle | None = None
         self._changed("")
 
     @property
@@ -223,7 +223,7 @@ class Link:
         socket = self._dial(address)
         if not has_heartbeats:
             socket.heartbeat_ivl, socket.handshake_ivl = 0, RELAYED_HANDSHAKE_LIMIT_MS
-        return _Path(socket, address, self._hear, self._changed)
+        return _Path(socket, address, self._on_frames, self._changed)
 
     @property
     def _is_direct(self) -> bool:
@@ -259,18 +259,18 @@ class Link:
         self._refusals += 1
         if self._refusals == 1:
             logger.error("The worker at %s rejected the connection: %s", self._peer.address, reason)
-        if self._refusals == REFUSALS_TOLD:
+        if self._refusals == REPORT_AT_REFUSALS:
             for lane in tuple(self._lanes.values()):
                 lane.refused(reason)
 
     def expect_detour(self) -> None:
         """Try a detour soon, unless the direct connection is up by then."""
-        if not self._is_direct and self._patience is None and self._detour is None:
+        if not self._is_direct and self._detour_timer is None and self._detour is None:
             loop = asyncio.get_running_loop()
-            self._patience = loop.call_later(DETOUR_AFTER_S, self._take_detour)
+            self._detour_timer = loop.call_later(DETOUR_AFTER_S, self._take_detour)
 
     def _take_detour(self) -> None:
-        self._patience = None
+        self._detour_timer = None
         if detour := self._open_detour(self._peer.public_key):
             self._detour = (
                 detour,
@@ -278,15 +278,15 @@ class Link:
             )
 
     def close_detour(self) -> None:
-        if self._patience is not None:
-            self._patience.cancel()
-        detour, self._detour, self._patience = self._detour, None, None
+        if self._detour_timer is not None:
+            self._detour_timer.cancel()
+        detour, self._detour, self._detour_timer = self._detour, None, None
         if detour is not None:
             detour[1].close()
             detour[0].close()
             self._choose()
 
-    def _hear(self, frames: list[bytes]) -> None:
+    def _on_frames(self, frames: list[bytes]) -> None:
         frame = read_by_sender(frames[0])
         lane = self._lanes.get(frame.stream)
         if lane is None:

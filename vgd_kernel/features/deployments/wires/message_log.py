@@ -110,15 +110,15 @@ class MessageLog:
             return _IN_HAND.unpack((self._log.folder / "in-hand").read_bytes())
         return 0, 0, 0
 
-    def sync(self, sync: Sync, tell: Callable[[Synced], None]) -> None:
-        """Execute a `Sync` in a thread; ``tell`` gets the result on the loop."""
+    def sync(self, sync: Sync, callback: Callable[[Synced], None]) -> None:
+        """Execute a `Sync` in a thread; ``callback`` gets the result on the loop."""
 
         def work() -> None:
-            self._loop.call_soon_threadsafe(tell, self._carry_out(sync))
+            self._loop.call_soon_threadsafe(callback, self._execute(sync))
 
         self._work = self._threads.submit(work)
 
-    def _carry_out(self, sync: Sync) -> Synced:
+    def _execute(self, sync: Sync) -> Synced:
         log, error = self._log, ""
         fetched: list[Batch] = []
         try:
@@ -158,7 +158,7 @@ class MessageLog:
         def work() -> None:
             if before is not None:
                 before.exception()  # waits for it
-            synced = self._carry_out(sync)
+            synced = self._execute(sync)
             if sync.batches and sync.batches[-1].last > synced.stored:
                 logger.error(
                     "%d messages of %s could not be written (%s). They are lost unless their "

@@ -38,21 +38,21 @@ from typing import Literal, assert_never
 
 from vgd_kernel.features.deployments.wires.frames import Ack, Leave, Refuse, Welcome
 from vgd_kernel.features.deployments.wires.outlet_events import (
+    Backpressure,
     Batch,
     Begin,
     Bounds,
     Connected,
     Disconnected,
     Effect,
+    Enqueued,
     Event,
-    Given,
-    Lost,
-    Press,
-    Refused,
+    Loss,
+    Rejection,
     Retry,
     Secured,
     Send,
-    Settled,
+    SettledUpTo,
     Sync,
     Synced,
 )
@@ -74,7 +74,7 @@ class _Suspects:
     group: int
 
 
-class _Line:
+class _Queue:
     """A queue of batches that tracks its total size."""
 
     __slots__ = ("batches", "bytes")
@@ -139,7 +139,7 @@ class Outlet:
         self._sync: Sync | None = None  # in progress
         self._may_write = self._may_read = True  # False from a failure until `Retry`
         self._loaded = self.settled  # the last message that is sent or read ahead
-        self._sent, self._waiting, self._unwritten = _Line(), _Line(), _Line()
+        self._sent, self._waiting, self._unwritten = _Queue(), _Queue(), _Queue()
         self._suspects: list[_Suspects] = []  # the narrowest last
 
     @property
@@ -174,7 +174,7 @@ class Outlet:
         effects: list[Effect] = []
         settled = self.settled
         match event:
-            case Given():
+            case Enqueued():
                 self._take(event.parcels, effects)
             case Ack():
                 self._settle(min(event.upto, self.last))
@@ -190,11 +190,11 @@ class Outlet:
                 self._state = "away"
             case Welcome():
                 if event.attempt == self._attempt:
-                    self._go_on(event)
+                    self._resume(event)
             case Refuse():
                 self._state = "refused"
                 self._rewind(self.settled)
-                effects.append(Refused(event.reason))
+                effects.append(Rejection(event.reason))
             case Leave():
                 if event.life == self._life:
                     self._left = True
@@ -203,7 +203,7 @@ class Outlet:
                 assert_never(event)
         self._pump(effects)
         self._use_log(effects)
-        self._tell(settled, effects)
+        self._report(settled, effects)
         return effects
 
     def peek(self, count: int) -> Batch | None:
@@ -245,8 +245,8 @@ class Outlet:
     def _take(self, parcels: list[Parcel], effects: list[Effect]) -> None:
         """Append messages to the queue."""
         if self._is_overflowing():
-            wanted = self.policy in ("drop-newest", "drop-oldest")
-            effects.append(Lost((), len(parcels), self.obstacle, wanted=wanted))
+            by_policy = self.policy in ("drop-newest", "drop-oldest")
+            effects.append(Loss((), len(parcels), self.obstacle, wanted=by_policy))
             return
         batch = Batch.of(self.last + 1, parcels)
         if batch.bytes > 2 * self._bounds.group_bytes and len(parcels) > 1:
@@ -260,7 +260,7 @@ class Outlet:
         self.last = batch.last
         if self.policy == "fail" and self.is_at_limit:
             text = f"{self.obstacle} They are dropped according to the tab's vgd.queue policy."
-            effects.append(Lost((), self.count, text))
+            effects.append(Loss((), self.count, text))
             self._settle(self.last)
             self._log = Synced(self._log.stored, self._log.released, 0)
 
@@ -330,14 +330,14 @@ class Outlet:
             self.error = synced.error
         self._unwritten.drop(synced.stored)
         if synced.released > self.settled:
-            effects.append(Lost((), synced.released - self.settled, _DROPPED_OLDEST, wanted=True))
+            effects.append(Loss((), synced.released - self.settled, _DROPPED_OLDEST, wanted=True))
             self._settle(synced.released)
         for batch in synced.fetched:
             self._load(batch)
 
     # the receiver
 
-    def _go_on(self, welcome: Welcome) -> None:
+    def _resume(self, welcome: Welcome) -> None:
         """Resend the messages that the receiver has not received."""
         self._state = "open"
         taken = welcome.taken if welcome.life == self._life else 0
@@ -398,16 +398,16 @@ class Outlet:
                 f"the receiving worker crashed {suspects.deaths} times while processing it, so it "
                 "was moved to the dead-letter queue. Check the worker's log and the message."
             )
-            effects.append(Lost(head.parcels[:1], 1, text, is_poison=True))
+            effects.append(Loss(head.parcels[:1], 1, text, is_poison=True))
             self._settle(head.first)
         else:
-            effects.append(Lost((), head.count, _DAMAGED))
+            effects.append(Loss((), head.count, _DAMAGED))
             self._settle(head.last)
 
-    def _tell(self, settled_before: int, effects: list[Effect]) -> None:
+    def _report(self, settled_before: int, effects: list[Effect]) -> None:
         """Emit the effects that report progress and backpressure to the flow."""
         if self.settled > settled_before:
-            effects.append(Settled(self.settled))
+            effects.append(SettledUpTo(self.settled))
         safe = max(self.settled, self._log.stored)
         if safe > self.safe:
             self.safe = safe
@@ -419,7 +419,7 @@ class Outlet:
         full = self.policy == "wait" and is_over
         if full != self.full:
             self.full = full
-            effects.append(Press(full))
+            effects.append(Backpressure(full))
 
 
 _DAMAGED = "the log is corrupt where they were stored. Check the worker's disk."

@@ -63,7 +63,7 @@ class Batch:
 
 
 @dataclass(frozen=True, slots=True)
-class Given:
+class Enqueued:
     """The flow sent messages."""
 
     parcels: list[Parcel]
@@ -103,7 +103,7 @@ class Retry:
     """Enough time has passed since the log failed."""
 
 
-Own = Given | Connected | Disconnected | Synced | Retry
+Own = Enqueued | Connected | Disconnected | Synced | Retry
 Event = Own | Welcome | Ack | Refuse | Leave
 
 
@@ -125,7 +125,7 @@ class Send:
 
 
 @dataclass(frozen=True, slots=True)
-class Settled:
+class SettledUpTo:
     """All messages up to this number are handled, dropped or in the dead-letter queue."""
 
     upto: int
@@ -139,14 +139,14 @@ class Secured:
 
 
 @dataclass(frozen=True, slots=True)
-class Press:
+class Backpressure:
     """Start or stop backpressure on the flow's sources."""
 
     full: bool
 
 
 @dataclass(frozen=True, slots=True)
-class Lost:
+class Loss:
     """Messages could not be delivered.
 
     Attributes:
@@ -165,7 +165,7 @@ class Lost:
 
 
 @dataclass(frozen=True, slots=True)
-class Refused:
+class Rejection:
     """The receiver rejects this replica; its messages stay queued."""
 
     reason: str
@@ -188,4 +188,4 @@ class Sync:
     trim_bytes: int | None = None
 
 
-Effect = Begin | Send | Settled | Secured | Press | Lost | Refused | Sync
+Effect = Begin | Send | SettledUpTo | Secured | Backpressure | Loss | Rejection | Sync

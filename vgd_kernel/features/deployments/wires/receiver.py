@@ -15,8 +15,8 @@ from vgd_kernel.features.deployments.wires.inlet import (
     Event,
     Handled,
     Inlet,
+    Received,
     Reply,
-    Said,
     Take,
 )
 from vgd_kernel.model.message import Message
@@ -73,20 +73,20 @@ class Receiver:
 
     def hear(self, route: bytes, frame: ToReceiver, more: Sequence[bytes]) -> None:
         """Handle a frame from a sender."""
-        self._tell(Said(route, frame), more)
+        self._dispatch(Received(route, frame), more)
 
-    def _tell(self, event: Event, more: Sequence[bytes] = ()) -> None:
+    def _dispatch(self, event: Event, more: Sequence[bytes] = ()) -> None:
         for effect in self._inlet.handle(event):
             match effect:
                 case Reply(route, frame, body):
                     self._reply(route, [write(frame), body] if body else [write(frame)])
                 case Take():
-                    self._hand_on(effect, more)
+                    self._deliver(effect, more)
                 case _:
                     assert_never(effect)
 
-    def _hand_on(self, take: Take, more: Sequence[bytes]) -> None:
-        done = Delivery(take, self._tell)
+    def _deliver(self, take: Take, more: Sequence[bytes]) -> None:
+        done = Delivery(take, self._dispatch)
         try:
             batch = more[0], more[1:], partial(self._borrow, take)
             try:
@@ -95,7 +95,7 @@ class Receiver:
                 if self.on_unreadable is None:
                     raise
                 messages = self._unpacker.salvage(*batch)
-                done = Delivery(take, self._tell, has_incomplete=True)
+                done = Delivery(take, self._dispatch, has_incomplete=True)
         except Exception as error:
             logger.exception(
                 "Cannot read messages from another worker. Check that both run the same version"
@@ -121,7 +121,7 @@ class Receiver:
                 if isinstance(body, StreamedBody):
                     self._forward(body, answered_with)
                 else:
-                    self._tell(answered_with(body))
+                    self._dispatch(answered_with(body))
             return first
 
         return HttpResponse(request, deliver)
@@ -131,12 +131,12 @@ class Receiver:
 
         def send() -> None:
             part = body.take()
-            self._tell(answered_with(part, not body.has_ended, body.size_bytes - len(part)))
+            self._dispatch(answered_with(part, not body.has_ended, body.size_bytes - len(part)))
 
         body.on_change = send
         send()
 
     def close(self) -> None:
         """Send Leave to the senders; unhandled messages go to the next receiver."""
-        self._tell(Ended())
+        self._dispatch(Ended())
         self._closed()

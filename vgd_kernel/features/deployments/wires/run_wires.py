@@ -36,7 +36,7 @@ from vgd_kernel.features.deployments.wires.exchange import Exchange
 from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.features.deployments.wires.lane import when_all
 from vgd_kernel.features.deployments.wires.link import Peer
-from vgd_kernel.features.deployments.wires.outlet_events import Lost
+from vgd_kernel.features.deployments.wires.outlet_events import Loss
 from vgd_kernel.features.deployments.wires.receiver import Delivery, Receiver
 from vgd_kernel.features.deployments.wires.shift import RECALLED, Shift
 from vgd_kernel.features.deployments.wires.wire import Wire
@@ -73,7 +73,7 @@ class _End:
 
 
 @dataclass(frozen=True, slots=True)
-class _Way:
+class _Destination:
     """The destination of a crossing that begins here; see `RunWires.lead`."""
 
     peers: Sequence[Peer | None] = ()
@@ -100,7 +100,7 @@ class RunWires:
         self._epoch = epoch
         self._copy = copy
         self._run: Run
-        self._ways: dict[str, _Way] = {}
+        self._destinations: dict[str, _Destination] = {}
         self._losses: dict[str, tuple[float, str]] = {}  # by crossing: when last, and why
         self._wires: dict[str, Wire] = {}
         self._aims: dict[str, tuple[int, str]] = {}
@@ -111,10 +111,10 @@ class RunWires:
 
     def beside(self, services: Mapping[type, Any]) -> dict[type, Any]:
         """Return the run's services with these wires, and MQTT acknowledged after handling."""
-        found: dict[type, Any] = {**services, Wires: self}
-        if MqttConnector in found:
-            found[MqttConnector] = found[MqttConnector].acknowledging(self.handle)
-        return found
+        combined: dict[type, Any] = {**services, Wires: self}
+        if MqttConnector in combined:
+            combined[MqttConnector] = combined[MqttConnector].acknowledging(self.handle)
+        return combined
 
     def prepare(self, run: Run) -> None:
         """Attach to the run before its nodes start; for `RunOptions.prepare`."""
@@ -143,7 +143,9 @@ class RunWires:
             backlog_epoch: See `Exchange.connect`.
         """
         about = {"deployment": self._deployment, "created": created, "crossing": asdict(crossing)}
-        self._ways[crossing.id] = _Way(peers, key, crossing.looped, about, backlog_epoch)
+        self._destinations[crossing.id] = _Destination(
+            peers, key, crossing.looped, about, backlog_epoch
+        )
         if crossing.id in self._wires:
             self._wires[crossing.id].lead(peers)
 
@@ -151,7 +153,7 @@ class RunWires:
         """Return the wire of a crossing, for the hidden node that represents it."""
         wire = self._wires.get(id)
         if wire is None:
-            way = self._ways.get(id, _Way())
+            target = self._destinations.get(id, _Destination())
             load = self._run.load(id)
             if id not in self._aims:  # a sink on another worker may rely on the IDs
                 self._run.custody.use_stable_ids()
@@ -163,13 +165,13 @@ class RunWires:
                 else:
                     ease.pop()()
 
-            unlogged: list[Lost] = []
+            unlogged: list[Loss] = []
 
             def log_losses() -> None:
                 if unlogged:
                     error(_explain(unlogged.pop()), None)
 
-            def lose(lost: Lost) -> None:
+            def lose(lost: Loss) -> None:
                 if lost.is_poison:
                     error(_explain(lost), self._exchange.read(lost.parcels[0]))
                     return
@@ -185,14 +187,14 @@ class RunWires:
 
             wire = self._wires[id] = self._exchange.connect(
                 self._channel(id),
-                way.peers,
+                target.peers,
                 copy=str(self._copy),
                 epoch=self._epoch,
-                key=way.key,
+                key=target.key,
                 policy=load.limit.policy,
-                looped=way.looped,
-                about=way.about,
-                backlog_epoch=way.backlog_epoch,
+                looped=target.looped,
+                about=target.about,
+                backlog_epoch=target.backlog_epoch,
                 pressed=press,
                 lost=lose,
                 refused=lambda reason: error(
@@ -288,10 +290,10 @@ class RunWires:
         turn = 0  # at this handled count, a batch enters however long the queue is
 
         def take(messages: list[Message], done: Callable[[], None]) -> None:
-            held.append(partial(self._hand_on, id, messages, done))
-            go_on(True)
+            held.append(partial(self._accept, id, messages, done))
+            release(True)
 
-        def go_on(room: bool) -> None:
+        def release(room: bool) -> None:
             nonlocal timer, turn
             run = self._run
             # in a cycle of full workers, each would wait for the next one
@@ -299,12 +301,12 @@ class RunWires:
                 if run.queued >= SHORT_QUEUE and run.handled < turn:
                     if timer is not None:
                         timer.cancel()
-                    timer = asyncio.get_running_loop().call_later(QUEUE_CHECK_S, go_on, True)
+                    timer = asyncio.get_running_loop().call_later(QUEUE_CHECK_S, release, True)
                     return
                 held.popleft()()
                 turn = run.handled + run.queued
 
-        stop_listening = load.listen(go_on)
+        stop_listening = load.listen(release)
 
         def forget() -> None:
             held.clear()
@@ -334,7 +336,7 @@ class RunWires:
         self._give_up(id, dict(msg), reason)
         return False
 
-    def _hand_on(self, id: str, messages: list[Message], done: Callable[[], None]) -> None:
+    def _accept(self, id: str, messages: list[Message], done: Callable[[], None]) -> None:
         if isinstance(done, Delivery):  # a checkpoint may have them, though they were sent again
             take, custody = done.take, self._run.custody
             size = len(messages)
@@ -414,7 +416,7 @@ class RunWires:
         return f"{self._deployment}/{id}"
 
 
-def _explain(lost: Lost) -> FlowError:
+def _explain(lost: Loss) -> FlowError:
     what = "a message" if lost.count == 1 else f"{lost.count:,} messages"
     if lost.is_poison:
         return PoisonError(f"{what} to another worker could not be delivered: {lost.reason}")

@@ -24,7 +24,7 @@ from vgd_kernel.model.paths import getter
 
 Call = Callable[[], None]
 
-MOST_HELD = 10_000
+MAX_HELD = 10_000
 """With more held messages the sources of the flow wait."""
 
 RECALLED = 100_000
@@ -34,7 +34,7 @@ _STRIDE = 157
 """Without a key the slots take turns in steps near the golden ratio, which spreads every share."""
 
 
-class _Home:
+class _LocalSide:
     """The local side of a shift; like a lane, it tracks when its messages are handled."""
 
     def __init__(self, keep: Send, handle: Callable[[Call, Call], None]) -> None:
@@ -98,7 +98,7 @@ class Shift:
             press: Applies backpressure to the sources; returns the function that releases it.
         """
         self._wire = wire
-        self._home = _Home(keep, handle)
+        self._local = _LocalSide(keep, handle)
         self._press = press
         self._ease: Call | None = None
         self._key: Callable[[Message], Any] | None = None
@@ -128,7 +128,7 @@ class Shift:
             self._give(msg, slot < self._slots)
             return
         self._held.append(msg)
-        if len(self._held) > MOST_HELD and self._ease is None:
+        if len(self._held) > MAX_HELD and self._ease is None:
             self._ease = self._press()
 
     def _give(self, msg: Message, is_for_canary: bool) -> None:
@@ -138,13 +138,13 @@ class Shift:
                 return
             except MessageError:  # an unserializable message is handled here
                 pass
-        self._home.give(msg)
+        self._local.give(msg)
 
     def _move(self) -> None:
         if self._moving or self._slots == self._aim:
             return
         self._moving = range(*sorted((self._slots, self._aim)))
-        giver = self._home if self._aim > self._slots else self._wire
+        giver = self._local if self._aim > self._slots else self._wire
         if not giver.when_settled(self._arrive):
             self._arrive()
 
@@ -172,13 +172,13 @@ class Shift:
         if self._held:
             self._waiters.append(call)
             return True
-        return when_all((self._home.when_settled, self._wire.when_safe), call)
+        return when_all((self._local.when_settled, self._wire.when_safe), call)
 
     def flush(self) -> None:
         """Send all held messages to the side that had their slot, because the node is stopping."""
         self._aim = self._slots
         self._release()
-        self._home.flush()
+        self._local.flush()
 
     def to_json(self) -> dict[str, Any]:
         """Return how many slots the canary has, and whether some are moving."""

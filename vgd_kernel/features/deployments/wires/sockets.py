@@ -70,14 +70,14 @@ def keep_freed_memory() -> None:
 class LoopSocket:
     """A ZeroMQ socket that passes incoming messages to a callback on the running loop."""
 
-    def __init__(self, socket: zmq.Socket[bytes], hear: Callable[[list[bytes]], None]) -> None:
+    def __init__(self, socket: zmq.Socket[bytes], on_frames: Callable[[list[bytes]], None]) -> None:
         self._loop = asyncio.get_running_loop()
         self._socket = socket
-        self._hear = hear
+        self._on_frames = on_frames
         self._descriptor = socket.fileno()
-        self._looking = False
+        self._is_scheduled = False
         self._selector = selector_of(self._loop)
-        self._selector.add_reader(self._descriptor, self._look)
+        self._selector.add_reader(self._descriptor, self._poll)
         self.look_soon()
 
     def send(self, frames: Sequence[Any]) -> bool:
@@ -98,14 +98,14 @@ class LoopSocket:
 
     def look_soon(self) -> None:
         """Check for messages; any use of the socket may have consumed its notification."""
-        if not self._looking:
-            self._looking = True
-            self._loop.call_soon(self._look)
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            self._loop.call_soon(self._poll)
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         import zmq
 
-        self._looking = False
+        self._is_scheduled = False
         if self._socket.closed:
             return
         for _ in range(PER_TURN):
@@ -114,7 +114,7 @@ class LoopSocket:
             except zmq.Again:
                 return
             try:
-                self._hear(frames)
+                self._on_frames(frames)
             except Exception:
                 logger.exception("Could not accept a message on a wire")
             if self._socket.closed:
@@ -195,14 +195,14 @@ def redial(socket: zmq.Socket[bytes], address: str) -> None:
     socket.connect(address)
 
 
-def doorkeeper(context: zmq.Context[zmq.Socket[bytes]], authorize: Authorize) -> LoopSocket:
+def authenticator(context: zmq.Context[zmq.Socket[bytes]], authorize: Authorize) -> LoopSocket:
     """Start the ZAP handler, which decides which keys may connect."""
     import zmq
     from zmq.utils import z85
 
     refused: deque[list[bytes]] = deque(maxlen=100)  # warn once per key
 
-    def judge(frames: list[bytes]) -> None:
+    def authenticate(frames: list[bytes]) -> None:
         version, request, _, address, _, mechanism, *credentials = frames
         name = authorize(z85.encode(credentials[0])) if mechanism == b"CURVE" else None
         if name is None and credentials not in refused:
@@ -212,12 +212,12 @@ def doorkeeper(context: zmq.Context[zmq.Socket[bytes]], authorize: Authorize) ->
                 address.decode(errors="replace"),
             )
         verdict = [b"400", b"unknown key", b""] if name is None else [b"200", b"", name.encode()]
-        door.send([version, request, *verdict, b""])
+        handler.send([version, request, *verdict, b""])
 
     socket = context.socket(zmq.REP)
     socket.bind(ZAP)
-    door = LoopSocket(socket, judge)
-    return door
+    handler = LoopSocket(socket, authenticate)
+    return handler
 
 
 def watch(
@@ -227,7 +227,7 @@ def watch(
     import zmq
     from zmq.utils.monitor import parse_monitor_message
 
-    def hear(frames: list[bytes]) -> None:
+    def on_frames(frames: list[bytes]) -> None:
         match parse_monitor_message(frames)["event"]:
             case zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 connected()
@@ -239,4 +239,4 @@ def watch(
     events = (
         zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_HANDSHAKE_FAILED_AUTH | zmq.EVENT_DISCONNECTED
     )
-    return LoopSocket(socket.get_monitor_socket(events), hear)
+    return LoopSocket(socket.get_monitor_socket(events), on_frames)

@@ -7,8 +7,8 @@ import zlib
 from collections.abc import Callable, Sequence
 
 from vgd_kernel.features.deployments.wires.lane import Lane, when_all
-from vgd_kernel.features.deployments.wires.link import Link, Peer
-from vgd_kernel.features.deployments.wires.outlet_events import Lost
+from vgd_kernel.features.deployments.wires.link import Peer, PeerLink
+from vgd_kernel.features.deployments.wires.outlet_events import Loss
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.paths import getter
@@ -34,11 +34,11 @@ class Wire:
         packer: Callable[[bool], Pack],
         add_lane: Callable[[Wire, int], Lane],
         drop_lane: Callable[[Lane], None],
-        find_link: Callable[[Peer], Link],
+        find_link: Callable[[Peer], PeerLink],
         epoch: int,
         key: str,
         pressed: Callable[[bool], None],
-        lost: Callable[[Lost], None],
+        lost: Callable[[Loss], None],
         refused: Callable[[str], None],
     ) -> None:
         """Start without a receiver, so that messages are queued.

@@ -9,9 +9,9 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
-from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.home import DataDirectory
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.self_report import SelfReport
+from vgd_kernel.features.deployments.worker.self_report import StatusFile
 from vgd_kernel.services.cluster.membership import Membership
 from vgd_kernel.system.retry import backoff_s
 
@@ -25,13 +25,13 @@ ALONE_AFTER_S = 3.0
 REPORT_S = 0.5
 """How often the worker checks whether its report has changed."""
 
-KNOCK_S = (1.0, 30.0)
+BACKOFF_S = (1.0, 30.0)
 """The initial and maximum delay between attempts to reach the enrollment endpoints."""
 
 logger = logging.getLogger(__name__)
 
 
-class Autonomy:
+class OfflineTasks:
     """Writes the worker's status report, and looks for a server while the worker is offline.
 
     Attributes:
@@ -54,46 +54,46 @@ class Autonomy:
         """Whether no server has sent a request recently; an open connection proves nothing."""
         if self.endpoint is not None and self.endpoint.pace:  # silence closes its connection
             return not self.endpoint.connected
-        heard = self.endpoint.heard if self.endpoint is not None else None
-        return heard is None or time.monotonic() - heard[1] > ALONE_AFTER_S
+        contact = self.endpoint.heard if self.endpoint is not None else None
+        return contact is None or time.monotonic() - contact[1] > ALONE_AFTER_S
 
     async def seek_servers(
         self, on_revoked: Callable[[], None], proxy: Proxy | None = None
     ) -> None:
         """Contact the enrollment endpoints whenever the worker is offline, until it is revoked."""
-        from vgd_kernel.features.deployments.worker.returning import knock
+        from vgd_kernel.features.deployments.worker.returning import request_renewal
 
         assert self._identity is not None
-        knocks = 0
+        attempts = 0
         while not self.is_revoked:
-            await asyncio.sleep(backoff_s(knocks, *KNOCK_S))
+            await asyncio.sleep(backoff_s(attempts, *BACKOFF_S))
             if not self.is_alone or self._identity.clock_problem:
-                knocks, self._refusal = 0, ""
+                attempts, self._refusal = 0, ""
                 continue
-            knocks += 1
-            welcome = await knock(self._identity, proxy)
-            if welcome.problem not in ("", self._refusal):
-                logger.warning("%s", welcome.problem)
-            self._refusal, self.is_revoked = welcome.problem, welcome.is_revoked
-            if welcome.scheduler:
-                self._membership.move(welcome.scheduler)
+            attempts += 1
+            renewal = await request_renewal(self._identity, proxy)
+            if renewal.problem not in ("", self._refusal):
+                logger.warning("%s", renewal.problem)
+            self._refusal, self.is_revoked = renewal.problem, renewal.is_revoked
+            if renewal.scheduler:
+                self._membership.move(renewal.scheduler)
         on_revoked()
 
-    async def report(self, home: Home) -> None:
+    async def report(self, home: DataDirectory) -> None:
         """Update the status file and retry failed disk writes, until canceled."""
-        file = await asyncio.to_thread(SelfReport, home.folder)
-        heard = file.before.get("heard")
+        file = await asyncio.to_thread(StatusFile, home.folder)
+        contact = file.before.get("heard")
         while True:
             await home.catch_up()
             if (endpoint := self.endpoint) is not None:
                 if endpoint.heard is not None:
                     server, at_s = endpoint.heard
-                    heard = {"server": server, "at": time.time() - (time.monotonic() - at_s)}
+                    contact = {"server": server, "at": time.time() - (time.monotonic() - at_s)}
                 if not file.is_current(facts := self._facts(endpoint, home)):
-                    await asyncio.to_thread(file.write, facts, {"heard": heard})
+                    await asyncio.to_thread(file.write, facts, {"heard": contact})
             await asyncio.sleep(REPORT_S)
 
-    def _facts(self, endpoint: Endpoint, home: Home) -> dict[str, Any]:
+    def _facts(self, endpoint: Endpoint, home: DataDirectory) -> dict[str, Any]:
         identity = self._identity
         expiry = identity.clock_problem or identity.problem if identity else ""
         problems = [*home.problems(), expiry, self._refusal, *self.table_problems()]

@@ -12,18 +12,18 @@ from typing import Any
 
 from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.wires.backlogs import Backlog
-from vgd_kernel.features.deployments.wires.outlet_events import Lost
+from vgd_kernel.features.deployments.wires.outlet_events import Loss
 from vgd_kernel.features.deployments.worker.hosted_wires import crossing_of, peers_of
 from vgd_kernel.services.dead_letters import dead_letter
 
 Json = dict[str, Any]
 
-DEAD_LETTERS_AT_ONCE = 200
+DEAD_LETTER_BATCH = 200
 
 logger = logging.getLogger(__name__)
 
 
-async def tend_backlogs(exchange: Exchange | None, request: Mapping[str, Any]) -> Json:
+async def manage_backlogs(exchange: Exchange | None, request: Mapping[str, Any]) -> Json:
     """Execute a server's decisions, and return `Backlogs.report` with ``losses`` and ``dead``.
 
     Args:
@@ -63,14 +63,14 @@ async def tend_backlogs(exchange: Exchange | None, request: Mapping[str, Any]) -
 
 def _dead_letters(exchange: Exchange, backlog: Backlog, reason: str) -> Json | None:
     """Return the oldest messages as dead letters, and the number of the last one."""
-    batch = backlog.peek(DEAD_LETTERS_AT_ONCE)
+    batch = backlog.peek(DEAD_LETTER_BATCH)
     if batch is None:
         return None
-    lost = Lost(batch.parcels, batch.count, reason)
+    lost = Loss(batch.parcels, batch.count, reason)
     return {"upto": batch.last, "messages": _loss(exchange, backlog, lost)["messages"]}
 
 
-def _loss(exchange: Exchange, backlog: Backlog, lost: Lost) -> Json:
+def _loss(exchange: Exchange, backlog: Backlog, lost: Loss) -> Json:
     """Describe lost messages, with a dead letter per target for those that still exist."""
     about = backlog.lane.log.label.about
     targets = crossing_of(about["crossing"]).targets

@@ -13,15 +13,15 @@ from pathlib import Path
 
 from vgd_kernel.system.files import write_private
 
-FILE = "cluster"
+CLUSTER_FILE = "cluster"
 """The file in an identity folder with the cluster's ID and then its schedulers, one per line."""
 
-MOST_SCHEDULERS = 16
+MAX_SCHEDULERS = 16
 
 logger = logging.getLogger(__name__)
 
 
-class Belonging:
+class ClusterRecord:
     """The saved record of which cluster a worker belongs to.
 
     The servers of two folders can share an authority and still be separate clusters. A server sends
@@ -35,7 +35,7 @@ class Belonging:
 
     def __init__(self, folder: Path, scheduler: str) -> None:
         """Load the record; ``scheduler`` is the one that the worker starts with, or empty."""
-        self._file = folder / FILE
+        self._file = folder / CLUSTER_FILE
         self._scheduler = scheduler
         self._lines: list[str] = []
         with contextlib.suppress(OSError, ValueError):
@@ -48,9 +48,9 @@ class Belonging:
     def note(self, cluster: str, scheduler: str = "") -> None:
         """Save the worker's cluster, and remember one of its schedulers."""
         self.cluster = cluster
-        known = self._lines[1:] if self._lines[:1] == [cluster] else []
-        schedulers = dict.fromkeys(filter(None, (self._scheduler, scheduler, *known)))
-        lines = [cluster, *list(schedulers)[:MOST_SCHEDULERS]]
+        previous = self._lines[1:] if self._lines[:1] == [cluster] else []
+        schedulers = dict.fromkeys(filter(None, (self._scheduler, scheduler, *previous)))
+        lines = [cluster, *list(schedulers)[:MAX_SCHEDULERS]]
         if set(lines) != set(self._lines):
             self._lines = lines
             try:

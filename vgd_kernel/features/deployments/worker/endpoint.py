@@ -20,12 +20,12 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.channel import BatchingChannel, Channel
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, Lease, lease_s
 from vgd_kernel.features.deployments.modules import installed_modules
-from vgd_kernel.features.deployments.packages import Stock
+from vgd_kernel.features.deployments.packages import NpmPackages
 from vgd_kernel.features.deployments.states import from_rows
 from vgd_kernel.features.deployments.store.state import StateKey
 from vgd_kernel.features.deployments.uplink.pace import METERED
-from vgd_kernel.features.deployments.vitals import OwnVitals
-from vgd_kernel.features.deployments.worker.backlogs import tend_backlogs
+from vgd_kernel.features.deployments.vitals import ProcessMeter
+from vgd_kernel.features.deployments.worker.backlogs import manage_backlogs
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
 from vgd_kernel.features.deployments.worker.leaders import Leaders
@@ -95,13 +95,13 @@ class Endpoint:
         self._on_shutdown = on_shutdown
         self._on_scheduler = on_scheduler
         self._identity = identity
-        self._meshing = WorkerMesh(mesh, identity, host.exchange, on_scheduler, scheduler)
+        self._membership = WorkerMesh(mesh, identity, host.exchange, on_scheduler, scheduler)
         self._lease = Lease()
         self._leaders = Leaders(identity.folder if identity else None, on_scheduler)
-        self._keeper: Channel | None = None  # the connection that last renewed the lease
+        self._lease_holder: Channel | None = None  # the connection that last renewed the lease
         self._free: list[str] = []
-        self._stock = Stock()
-        self._vitals = OwnVitals()
+        self._packages = NpmPackages()
+        self._vitals = ProcessMeter()
         self._states: dict[str, tuple[int, dict[StateKey, bytes]]] = {}  # sent ahead of a start
         self._tasks = TaskSet("endpoint")
         self._channels: set[Channel] = set()
@@ -114,9 +114,9 @@ class Endpoint:
             self._accept, self.card.host, self.card.port, ssl=context
         )
         self.card = replace(self.card, port=self._listener.sockets[0].getsockname()[1])
-        self._tasks.spawn(self._mind_lease())
+        self._tasks.spawn(self._enforce_lease())
         self._tasks.spawn(self._leaders.search(self._needs_no_leader))
-        await self._meshing.start(self.card)
+        await self._membership.start(self.card)
 
     def _needs_no_leader(self) -> bool:
         return bool(self.pace) or (self.connected and not self._lease.is_out)
@@ -129,9 +129,9 @@ class Endpoint:
     @property
     def mesh(self) -> Mesh | None:
         """This worker's mesh node once it has started; None if it is not a member."""
-        return self._meshing.mesh
+        return self._membership.mesh
 
-    async def _mind_lease(self) -> None:
+    async def _enforce_lease(self) -> None:
         """Pause single-instance replicas while the lease is expired."""
         self._host.check_lease = self._check_lease
         while True:
@@ -163,7 +163,7 @@ class Endpoint:
         for channel in tuple(self._channels):
             await channel.close()
         await self._tasks.close()
-        await self._meshing.close()
+        await self._membership.close()
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         if self.pace or writer.is_closing():  # a device has one link, and one lease
@@ -207,12 +207,12 @@ class Endpoint:
         self._channels.add(channel)
         self._lease.duration_s = lease_s(pace)
         self._lease.connected()
-        self._keeper = channel
+        self._lease_holder = channel
         try:
             modules = await asyncio.to_thread(installed_modules)  # looks through folders, once
-            modules += tuple(await asyncio.to_thread(self._stock.modules))
+            modules += tuple(await asyncio.to_thread(self._packages.modules))
             modules += self.extra_modules
-            packages = await asyncio.to_thread(self._stock.versions)
+            packages = await asyncio.to_thread(self._packages.versions)
             await self._host.meet_server()
             hello = {"card": self.card.to_json(), "hosted": self._host.hosted()}
             activity = self._host.activity
@@ -226,7 +226,7 @@ class Endpoint:
                     self._tasks.spawn(self._answer(channel, request))
         finally:
             self._channels.discard(channel)
-            if not self._leaders.leave(channel) and self._keeper is channel and is_released:
+            if not self._leaders.leave(channel) and self._lease_holder is channel and is_released:
                 self._lease.closed()
             self._host.leave(channel)
             self.silent_since = time.monotonic()
@@ -235,7 +235,7 @@ class Endpoint:
     async def _answer(self, channel: Channel, request: dict[str, Any]) -> None:
         answer: dict[str, Any] = {"id": request.get("id")}
         try:
-            answer["result"] = await self._carry_out(channel, request)
+            answer["result"] = await self._execute(channel, request)
         except VgdError as error:
             answer["error"] = _describe(error)
         except Exception as error:  # boundary: report it to the server and keep running
@@ -245,7 +245,7 @@ class Endpoint:
             self._host.http.flush()  # the server knows the routes of a flow when it has started
         channel.write(answer)
 
-    async def _carry_out(self, channel: Channel, request: dict[str, Any]) -> Any:
+    async def _execute(self, channel: Channel, request: dict[str, Any]) -> Any:
         name = str(request.get("name", ""))
         match request.get("op"):
             case "start":
@@ -274,9 +274,9 @@ class Endpoint:
             case "gateway":
                 return self._follow_routes(channel, request["notice"])
             case "bring":
-                return await self._stock.bring(request["packages"])
+                return await self._packages.bring(request["packages"])
             case "beat":
-                self._keeper = channel
+                self._lease_holder = channel
                 self._leaders.hear(channel)
                 self.busy_limit_s = request.get("busy_limit_s")
                 return self._beat(request["since"], request["free"])
@@ -292,9 +292,9 @@ class Endpoint:
             case "measure":
                 return read_worker(self._host)
             case "cluster":
-                return self._meshing.belong(str(request["cluster"]))
+                return self._membership.belong(str(request["cluster"]))
             case "mesh":
-                return self._meshing.report()
+                return self._membership.report()
             case "relay":
                 return await self.uplink.open_relay() if self.uplink else None
             case "lost":
@@ -313,7 +313,7 @@ class Endpoint:
             case "wire":
                 return self._host.wire(name, request["wiring"])
             case "backlogs":
-                return await tend_backlogs(self._host.exchange, request)
+                return await manage_backlogs(self._host.exchange, request)
             case "send":
                 return self._host.send(name, request["node"], request["msg"])
             case "ask":
@@ -346,7 +346,7 @@ class Endpoint:
             self._lease.renew(since)
             self._free = free
             self._host.hold(free, on=self._lease.is_out)
-        counts = {"copies": self._host.counts(), "packages": self._stock.versions()}
+        counts = {"copies": self._host.counts(), "packages": self._packages.versions()}
         if progress := self.table_progress():
             counts["tables"] = progress
         return {
@@ -415,7 +415,7 @@ def _values(rows: Any) -> dict[StateKey, bytes]:
 
 
 def _describe(error: VgdError) -> dict[str, Any]:
-    found: dict[str, Any] = {"kind": type(error).__name__, "text": str(error)}
+    description: dict[str, Any] = {"kind": type(error).__name__, "text": str(error)}
     if isinstance(error, (FlowInvalidError, NodeConfigError)):
-        found["problems"] = [problem.to_json() for problem in error.problems]
-    return found
+        description["problems"] = [problem.to_json() for problem in error.problems]
+    return description

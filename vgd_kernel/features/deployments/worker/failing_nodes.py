@@ -1,7 +1,7 @@
 """Faults of nodes that have started, but fail on every message.
 
 A successful message costs nothing here: counters are compared at each heartbeat, in windows of at
-least `LEAST_MESSAGES`. A window stays open until further messages arrive, since errors may be late.
+least `MIN_MESSAGES`. A window stays open until further messages arrive, since errors may be late.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.secrecy import redact
 
-LEAST_MESSAGES = 5
+MIN_MESSAGES = 5
 
 FAILING_SHARE = 0.9
 """The other messages of a window may still be in progress."""
 
-LONGEST_ERROR = 200
+MAX_ERROR_LENGTH = 200
 
 _Counts = tuple[int, int, int]
 """Messages received, messages sent, and uncaught errors."""
@@ -35,15 +35,15 @@ class _Window:
     is_failing: bool = False
 
     def extend(self, counts: _Counts) -> None:
-        if counts[0] > self.end[0] >= self.start[0] + LEAST_MESSAGES:
+        if counts[0] > self.end[0] >= self.start[0] + MIN_MESSAGES:
             self.start = self.end
         self.end = counts
         received, sent, errors = map(operator.sub, counts, self.start)
         if sent:
             self.start, self.is_failing = counts, False
-        elif errors >= max(LEAST_MESSAGES, FAILING_SHARE * received):
+        elif errors >= max(MIN_MESSAGES, FAILING_SHARE * received):
             self.is_failing = True
-        elif received >= LEAST_MESSAGES and errors < received / 2:
+        elif received >= MIN_MESSAGES and errors < received / 2:
             self.is_failing = False
 
 
@@ -81,6 +81,6 @@ class FailingNodes:
             window = self._windows.setdefault(id, _Window())
             window.extend(counts)
             if window.is_failing and (plan := self._run.plan_of(id)):
-                error = redact(self._texts[id]).partition("\n")[0][:LONGEST_ERROR]
+                error = redact(self._texts[id]).partition("\n")[0][:MAX_ERROR_LENGTH]
                 cause = f"it fails on every message ({error})"
                 yield Fault(id, plan.type, plan.name, "interrupted", cause)

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
 
 
-class Home:
+class DataDirectory:
     """An open, locked data directory.
 
     Attributes:
@@ -62,7 +62,7 @@ class Home:
             for number in itertools.count(1):
                 own = folder if number == 1 else folder.with_name(f"{folder.name}+{number}")
                 own.mkdir(parents=True, exist_ok=True, mode=0o700)
-                if (lock := _take(own / "lock")) is not None:
+                if (lock := _try_lock(own / "lock")) is not None:
                     break
         except OSError as error:
             raise PlatformError(
@@ -148,7 +148,7 @@ def is_in_use(folder: Path) -> bool:
     """Return whether another process has a data directory open."""
     if not (folder / "lock").exists():
         return False
-    with _take(folder / "lock") or contextlib.nullcontext() as lock:
+    with _try_lock(folder / "lock") or contextlib.nullcontext() as lock:
         return lock is None
 
 
@@ -171,7 +171,7 @@ def _read_key(path: Path) -> bytes:
     return path.read_bytes()
 
 
-def _take(path: Path) -> IO[bytes] | None:
+def _try_lock(path: Path) -> IO[bytes] | None:
     """Hold a lock until it is closed or the process ends; None when another process has it."""
     lock = path.open("ab")
     if lock_file(lock, per_process=True):

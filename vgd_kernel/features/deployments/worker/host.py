@@ -23,7 +23,7 @@ from vgd_kernel.features.deployments.folders import folder_for_files, folder_on_
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.wires import Exchange
-from vgd_kernel.features.deployments.worker.home import Home, digest
+from vgd_kernel.features.deployments.worker.home import DataDirectory, digest
 from vgd_kernel.features.deployments.worker.hosted import HostedFlow
 from vgd_kernel.features.deployments.worker.hosted_http import WorkerHttp
 from vgd_kernel.features.deployments.worker.order import Order
@@ -47,11 +47,11 @@ if TYPE_CHECKING:
 STOP_LIMIT_S = 5.0
 """A run that takes longer to stop is abandoned; Node-RED waits 15 s for a node to close."""
 
-STRANGER_S = 3.0
+UNKNOWN_KEY_S = 3.0
 """A key that is still unknown after this long is not a worker that connected ahead of its wiring.
 """
 
-STRANGER_EVERY_S = 60.0
+UNKNOWN_KEY_EVERY_S = 60.0
 """The rate limit for logging unknown senders, because anyone can connect at any rate."""
 
 SERVER_FIRST_S = 6.0
@@ -76,7 +76,7 @@ class FlowHost:
         services: Mapping[type, Any],
         environment: Mapping[str, str],
         open_exchange: Callable[[Callable[[bytes], str | None]], Exchange] | None = None,
-        home: Home | None = None,
+        home: DataDirectory | None = None,
     ) -> None:
         """Create an empty host.
 
@@ -97,12 +97,12 @@ class FlowHost:
         self._thread = threading.get_ident()
         self.activity = Activity("" if home is None else digest(str(home.folder)))
         self._saving = TaskSet("flow host")
-        self._belated = TaskSet("belated flows")
+        self._delayed = TaskSet("belated flows")
         self._has_server = asyncio.Event()
         self._flows: dict[str, HostedFlow] = {}
         self._types: set[str] = set()
         self._barred: set[str] = set()
-        self._strangers: asyncio.TimerHandle | None = None
+        self._unknown_timer: asyncio.TimerHandle | None = None
         self.exchange = None if open_exchange is None else open_exchange(self._sender)
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
@@ -131,13 +131,13 @@ class FlowHost:
         crashed = self.activity.at_last_exit
         late = [o for o in orders if self._home.flow(o.name).is_behind or o.name in crashed]
         for order in late:
-            self._belated.spawn(self._resume_late(order))
+            self._delayed.spawn(self._resume_late(order))
         await asyncio.gather(*(self._resume(order) for order in orders if order not in late))
 
     async def meet_server(self) -> None:
         """Cancel the delayed resumes, because a server has connected; `hosted` is then final."""
         self._has_server.set()
-        await self._belated.wait(STOP_LIMIT_S)
+        await self._delayed.wait(STOP_LIMIT_S)
 
     async def _resume_late(self, order: Order) -> None:
         with contextlib.suppress(TimeoutError):
@@ -157,7 +157,7 @@ class FlowHost:
         # There is no user to report to, so a node that cannot start must not stop the others.
         order = replace(order, resumptions=order.resumptions + 1, strict=False)
         try:
-            await self.start(replace(order, wiring=self._led_here(order.wiring)))
+            await self.start(replace(order, wiring=self._with_own_address(order.wiring)))
         except VgdError as error:
             assert self._home is not None
             self._home.flow(order.name).damage = f"{order.name} cannot be restarted: {error}"
@@ -168,9 +168,9 @@ class FlowHost:
         assert self.exchange is not None
         self.exchange.move(host)
         for name, flow in self._flows.items():
-            self.wire(name, self._led_here(flow.order.wiring))
+            self.wire(name, self._with_own_address(flow.order.wiring))
 
-    def _led_here(self, wiring: Mapping[str, Any]) -> Mapping[str, Any]:
+    def _with_own_address(self, wiring: Mapping[str, Any]) -> Mapping[str, Any]:
         """Return a wiring in which the peers on this worker have its current address."""
         if self.exchange is None:
             return wiring
@@ -225,7 +225,7 @@ class FlowHost:
                 folder = folder_for_files(folder, Path.cwd(), order.name)
             folder.deployed_s = origin.deployed_s
             folder.label, folder.mark = order.name, self._mark
-            if running is not None and await self._taken(running, order, kind, folder):
+            if running is not None and await self._update_in_place(running, order, kind, folder):
                 await self._save(running)
                 return running
             await self._stop(order.name)
@@ -267,8 +267,8 @@ class FlowHost:
         """Return the policy of an order; a remote worker keeps its own limits too."""
         policy = self._services.get(Policy, TRUSTED)
         if "policy" in order.sandbox:
-            given = Policy.from_json(order.sandbox["policy"])
-            policy = given if order.is_local else policy.stricter(given)
+            ordered = Policy.from_json(order.sandbox["policy"])
+            policy = ordered if order.is_local else policy.stricter(ordered)
         site = self._services.get(SandboxSite, SandboxSite())
         homes = (str(Path(home).expanduser().absolute()) for home in order.sandbox.get("homes", ()))
         site = replace(site, homes=(*site.homes, *homes), name=deployment_of(order.name))
@@ -319,7 +319,7 @@ class FlowHost:
         if types:
             await asyncio.to_thread(import_all)
 
-    async def _taken(
+    async def _update_in_place(
         self, running: HostedFlow, order: Order, kind: DeployKind, folder: RunFolder
     ) -> bool:
         """Update a run in place; return False if it has to restart."""
@@ -379,9 +379,9 @@ class FlowHost:
     def _sender(self, key: bytes) -> str | None:
         """Return the name of a worker that may send messages here."""
         name = self._name_of(key.decode())
-        if name is None and self._strangers is None:
+        if name is None and self._unknown_timer is None:
             loop = asyncio.get_running_loop()
-            self._strangers = loop.call_later(STRANGER_S, self._tell_of_stranger, key.decode())
+            self._unknown_timer = loop.call_later(UNKNOWN_KEY_S, self._warn_unknown, key.decode())
         return name
 
     def _name_of(self, key: str) -> str | None:
@@ -390,13 +390,13 @@ class FlowHost:
         flows = (flow.wires for flow in self._flows.values() if flow.wires is not None)
         return next((wires.senders[key] for wires in flows if key in wires.senders), None)
 
-    def _tell_of_stranger(self, key: str) -> None:
+    def _warn_unknown(self, key: str) -> None:
         """Warn in the deployments' logs that an unknown sender tried to connect."""
-        self._strangers = None
+        self._unknown_timer = None
         if self._name_of(key) is not None:
             return
         loop = asyncio.get_running_loop()
-        self._strangers = loop.call_later(STRANGER_EVERY_S, self._forget_strangers)
+        self._unknown_timer = loop.call_later(UNKNOWN_KEY_EVERY_S, self._reset_unknown)
         for flow in self._flows.values():
             if flow.wires is not None and flow.wires.senders:
                 flow.warn(
@@ -405,8 +405,8 @@ class FlowHost:
                     "address."
                 )
 
-    def _forget_strangers(self) -> None:
-        self._strangers = None
+    def _reset_unknown(self) -> None:
+        self._unknown_timer = None
 
     def wire(self, name: str, wiring: Mapping[str, Any]) -> None:
         """Apply a new wiring to a flow."""
@@ -464,7 +464,7 @@ class FlowHost:
 
     async def stop_all(self) -> None:
         """Stop every flow, leaving its saved files in place."""
-        await self._belated.close()
+        await self._delayed.close()
         await self._saving.wait(STOP_LIMIT_S)
         for name in tuple(self._flows):
             async with self._locks[name]:
@@ -472,8 +472,8 @@ class FlowHost:
 
     async def close(self) -> None:
         """Stop everything."""
-        if self._strangers is not None:
-            self._strangers.cancel()
+        if self._unknown_timer is not None:
+            self._unknown_timer.cancel()
         await self.stop_all()
         if self.http is not None:
             self.http.close()

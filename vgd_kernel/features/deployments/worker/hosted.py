@@ -18,7 +18,7 @@ from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.worker.failing_nodes import FailingNodes
 from vgd_kernel.features.deployments.worker.hosted_wires import HostedWires
 from vgd_kernel.features.deployments.worker.order import Order
-from vgd_kernel.features.deployments.worker.recording import PushRecords, Recording
+from vgd_kernel.features.deployments.worker.recording import EventRecorder, PushRecords
 from vgd_kernel.features.deployments.worker.saved_flow import SavedFlow
 from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
 from vgd_kernel.model.events import LogRecord
@@ -31,7 +31,7 @@ from vgd_kernel.services.inspection import Inspection
 
 PushFrame = Callable[[dict[str, Any]], None]
 
-MOST_FAULTS = 100
+MAX_FAULTS = 100
 """Faults of one flow that a worker reports; they travel with every heartbeat."""
 
 
@@ -67,11 +67,11 @@ class HostedFlow:
         self.run: Run
         self.inspection = Inspection()
         self.inspection.revision = lambda: self.order.revision
-        self.recording = Recording(order.first_number)
+        self.recording = EventRecorder(order.first_number)
         self.state = HostedState(
             order.state,
             interval_s=order.state_interval_s,
-            volatile=[name for name, kept in order.stores.items() if not kept],
+            volatile=[name for name, is_saved in order.stores.items() if not is_saved],
             tell=self.warn,
             snapshot=snapshot,
             first_version=order.first_number,
@@ -146,15 +146,15 @@ class HostedFlow:
             self.wires.lead(wiring)
             self.wires.take(wiring, self.run)
         # a wiring without ``out`` entries leaves the previous ones unchanged
-        whole = {**wiring, "out": wiring["out"] or self.order.wiring["out"]}
-        self.order = replace(self.order, wiring=whole)
+        merged = {**wiring, "out": wiring["out"] or self.order.wiring["out"]}
+        self.order = replace(self.order, wiring=merged)
 
     def can_take(self, order: Order) -> bool:
         """Return whether another order can be applied in place."""
         if asked_by(self.order.flow) != asked_by(order.flow) or self.order.sandbox != order.sandbox:
             return False
-        mine = (self.order.environment, self.order.stores, self.order.state_interval_s)
-        return mine == (order.environment, order.stores, order.state_interval_s)
+        current = (self.order.environment, self.order.stores, self.order.state_interval_s)
+        return current == (order.environment, order.stores, order.state_interval_s)
 
     async def take(self, order: Order, kind: DeployKind) -> None:
         """Apply another order in place, restarting only the nodes that it changes.
@@ -204,7 +204,7 @@ class HostedFlow:
             explained = {fault.node for fault in faults}
             faults += [fault for fault in self._failing.faults() if fault.node not in explained]
         faults.sort(key=lambda fault: fault.kind == "starting")
-        return [fault.to_json() for fault in faults[:MOST_FAULTS]]
+        return [fault.to_json() for fault in faults[:MAX_FAULTS]]
 
     def hold(self, *, on: bool) -> None:
         """Pause or resume the run, without overriding a pause by a user."""

@@ -160,7 +160,7 @@ class WorkerHttp:
         host, port = self.settings.http_host, self.settings.http_port
         return {"replicas": replicas, "host": host, "port": port}
 
-    def _wanted(self) -> tuple[Role, int] | None:
+    def _target_port(self) -> tuple[Role, int] | None:
         notice = self.notice
         if self.routes.empty:
             return None
@@ -170,12 +170,12 @@ class WorkerHttp:
         return ("standby", notice.standby_port) if is_standing_by else None
 
     def _settle(self, *, raises: bool = False) -> None:
-        wanted = self._wanted()
-        if wanted is None or wanted[0] != self._role:
+        target = self._target_port()
+        if target is None or target[0] != self._role:
             self._release()
-        if wanted is None or self._listener is not None:
+        if target is None or self._listener is not None:
             return
-        (self._role, port), host = wanted, self.settings.http_host
+        (self._role, port), host = target, self.settings.http_host
         try:
             tls = tls_of(self.settings)
             self._listener = Listener(bind(host, port), self.routes, tls)

@@ -56,20 +56,20 @@ class HostedWires:
     def take(self, wiring: Mapping[str, Any], run: Run) -> None:
         """Start receiving on the incoming wires. Call it after the nodes have started."""
         self.wires.cut_unused()
-        wanted = {}
+        crossings = {}
         for data in wiring["in"]:
             crossing = crossing_of(data)
-            there = tuple(id for id in crossing.targets if run.plan_of(id) is not None)
-            if there:
-                wanted[crossing.id] = replace(crossing, targets=there)
+            running = tuple(id for id in crossing.targets if run.plan_of(id) is not None)
+            if running:
+                crossings[crossing.id] = replace(crossing, targets=running)
             else:
                 logger.warning("%s leads to no running node; its messages are queued", crossing.id)
-        for id in self._taken.keys() - wanted.keys():
+        for id in self._taken.keys() - crossings.keys():
             self.wires.leave(id)
-        for id, crossing in wanted.items():
+        for id, crossing in crossings.items():
             if self._taken.get(id) != crossing:
                 self.wires.take(crossing)
-        self._taken = wanted
+        self._taken = crossings
 
     async def settle(self) -> None:
         """Wait a while for the acknowledgements of connected receivers, to avoid repeats."""

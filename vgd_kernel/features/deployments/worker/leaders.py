@@ -17,7 +17,7 @@ from vgd_kernel.system.files import write_private
 SCHEDULERS = "schedulers.json"
 """The file in an identity folder that lists the Dask schedulers of all servers."""
 
-LOOK_S = 0.5
+POLL_S = 0.5
 """The interval and the timeout with which a worker without a leader probes them."""
 
 logger = logging.getLogger(__name__)
@@ -81,17 +81,17 @@ class Leaders:
             await self._greeted.wait()
         while True:
             if not is_led():
-                known = self._schedulers
-                answers = await asyncio.gather(*map(_answers, known))
-                there = [address for address, up in zip(known, answers, strict=True) if up]
-                if there and not is_led():
-                    self._move(there[-1])  # the first one has led last, and no longer does
-            await asyncio.sleep(LOOK_S)
+                schedulers = self._schedulers
+                answers = await asyncio.gather(*map(_answers, schedulers))
+                reachable = [address for address, up in zip(schedulers, answers, strict=True) if up]
+                if reachable and not is_led():
+                    self._move(reachable[-1])  # the first one has led last, and no longer does
+            await asyncio.sleep(POLL_S)
 
 
 async def _answers(scheduler: str) -> bool:
     try:
-        async with asyncio.timeout(LOOK_S):
+        async with asyncio.timeout(POLL_S):
             _, writer = await asyncio.open_connection(
                 host_of(scheduler), int(scheduler.rpartition(":")[2])
             )

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.feature import parts
-from vgd_kernel.features.deployments.worker.belonging import Belonging
+from vgd_kernel.features.deployments.worker.belonging import ClusterRecord
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.mesh.opening import open_mesh
 
@@ -36,7 +36,7 @@ class WorkerMesh:
 
         With a ``scheduler`` the worker stays in that cluster; otherwise in the first one it finds.
         """
-        self._belonging = None if identity is None else Belonging(identity.folder, scheduler)
+        self._record = None if identity is None else ClusterRecord(identity.folder, scheduler)
         self.mesh: Mesh | None = None
         self._settings = settings
         self._identity = identity
@@ -53,12 +53,12 @@ class WorkerMesh:
         settings = self._settings
         if settings is not None and card.embedded:  # the port in the settings is its server's
             settings = settings.model_copy(update={"mesh_port": 0})
-        cluster = "" if self._belonging is None else self._belonging.cluster
+        cluster = "" if self._record is None else self._record.cluster
         mesh = self.mesh = await open_mesh(settings, self._identity, card.host, cluster=cluster)
         if mesh is None:
             return
-        if self._belonging is not None and self._belonging.cluster != cluster:
-            mesh.belong(self._belonging.cluster)  # a server has set it meanwhile
+        if self._record is not None and self._record.cluster != cluster:
+            mesh.belong(self._record.cluster)  # a server has set it meanwhile
         from vgd_kernel.services.mesh.roster import id_of
 
         async def show_card(*_: object) -> dict[str, Any]:
@@ -73,8 +73,8 @@ class WorkerMesh:
 
     def belong(self, cluster: str) -> None:
         """Commit to the cluster of the server that has linked this worker."""
-        if self._belonging is not None:
-            self._belonging.note(cluster)
+        if self._record is not None:
+            self._record.note(cluster)
         if self.mesh is not None:
             self.mesh.belong(cluster)
 
@@ -82,8 +82,8 @@ class WorkerMesh:
         leader = mesh.leader()
         if leader is not None and leader.greeting.scheduler not in ("", self._scheduler):
             self._scheduler = leader.greeting.scheduler
-            if self._belonging is not None and leader.greeting.cluster:
-                self._belonging.note(leader.greeting.cluster, self._scheduler)
+            if self._record is not None and leader.greeting.cluster:
+                self._record.note(leader.greeting.cluster, self._scheduler)
             self._on_scheduler(self._scheduler)
 
     def report(self) -> dict[str, Any]:

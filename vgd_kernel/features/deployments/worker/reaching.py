@@ -24,7 +24,7 @@ def if_assigned(host: str) -> str:
     return host
 
 
-class Reach:
+class AddressFinder:
     """Looks up the worker's address in a thread, one lookup at a time."""
 
     def __init__(self, host: str, last: str, mesh: MeshSettings | None) -> None:
@@ -39,19 +39,19 @@ class Reach:
         self._host = host
         self._last = last
         self._mesh = mesh
-        self._looking: asyncio.Future[str] | None = None
+        self._lookup: asyncio.Future[str] | None = None
 
     async def address(self, scheduler: str) -> str:
         """Return the address; empty when there is none now."""
-        if self._looking is None:
-            self._looking = asyncio.ensure_future(asyncio.to_thread(self._look, scheduler))
-        if not (await asyncio.wait([self._looking], timeout=LOOK_UP_LIMIT_S))[0]:
+        if self._lookup is None:
+            self._lookup = asyncio.ensure_future(asyncio.to_thread(self._resolve, scheduler))
+        if not (await asyncio.wait([self._lookup], timeout=LOOK_UP_LIMIT_S))[0]:
             return "" if self._host else if_assigned(self._last)
-        looked, self._looking = self._looking, None
+        looked, self._lookup = self._lookup, None
         self._last = looked.result() or self._last
         return looked.result()
 
-    def _look(self, scheduler: str) -> str:
+    def _resolve(self, scheduler: str) -> str:
         if self._host:
             return if_assigned(self._host)
         if not scheduler and self._mesh is not None:

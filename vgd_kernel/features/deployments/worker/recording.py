@@ -12,7 +12,7 @@ from vgd_kernel.engine.live import FRAMES_PER_SECOND
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged, to_records
 from vgd_kernel.services.exact import exact_parts, without_exact
 
-KEPT_RECORDS = 2000
+BUFFERED_RECORDS = 2000
 """The records that a worker buffers for a disconnected server; as many as the store retains."""
 
 PENDING_EVENTS = 500
@@ -24,7 +24,7 @@ MAX_RECORD_BYTES = 1_000_000
 PushRecords = Callable[[list[dict[str, Any]]], None]
 
 
-class Recording:
+class EventRecorder:
     """Collects the events of one run. Use it only on that run's loop."""
 
     def __init__(self, after: int = 0) -> None:
@@ -32,7 +32,7 @@ class Recording:
         self._pending: deque[Event] = deque(maxlen=PENDING_EVENTS)
         self._arrived = 0
         self._flush_handle: asyncio.TimerHandle | None = None
-        self._records: deque[dict[str, Any]] = deque(maxlen=KEPT_RECORDS)
+        self._records: deque[dict[str, Any]] = deque(maxlen=BUFFERED_RECORDS)
         self._seq = after
         self._followers: dict[object, PushRecords] = {}
 

@@ -11,7 +11,7 @@ from vgd_kernel.system.process import replace_process
 
 
 @dataclass(slots=True)
-class Restart:
+class ProcessRestart:
     """The command that started this process, and whether to run it again after shutdown.
 
     Attributes:

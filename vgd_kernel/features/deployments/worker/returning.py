@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass
 
-from vgd_kernel.features.deployments.joining import LIMIT_S, ask_door
+from vgd_kernel.features.deployments.joining import LIMIT_S, ask_endpoint
 from vgd_kernel.features.deployments.uplink.dialing import Proxy, preferred
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.security.certificates import to_pem
@@ -19,7 +19,7 @@ from vgd_kernel.system.tasks import cancel_and_wait
 
 
 @dataclass(frozen=True, slots=True)
-class Welcome:
+class Renewal:
     """The result of contacting an enrollment endpoint.
 
     Attributes:
@@ -33,41 +33,43 @@ class Welcome:
     problem: str = ""
 
 
-async def knock(identity: Identity, proxy: Proxy | None = None) -> Welcome:
+async def request_renewal(identity: Identity, proxy: Proxy | None = None) -> Renewal:
     """Contact all known endpoints concurrently, and apply the first useful response."""
-    doors = preferred(identity.doors)
-    asking = [asyncio.ensure_future(_ask(identity, door, proxy)) for door in doors]
+    addresses = preferred(identity.doors)
+    requests = [asyncio.ensure_future(_ask(identity, address, proxy)) for address in addresses]
     problem = ""
     try:
-        for answered in asyncio.as_completed(asking):
-            welcome = await answered
-            if welcome.scheduler or welcome.is_revoked:
-                return welcome
-            problem = welcome.problem or problem
+        for answered in asyncio.as_completed(requests):
+            renewal = await answered
+            if renewal.scheduler or renewal.is_revoked:
+                return renewal
+            problem = renewal.problem or problem
     finally:
-        await cancel_and_wait(*asking, ignore_errors=True)
-    return Welcome(problem=problem)
+        await cancel_and_wait(*requests, ignore_errors=True)
+    return Renewal(problem=problem)
 
 
-async def _ask(identity: Identity, door: str, proxy: Proxy | None) -> Welcome:
+async def _ask(identity: Identity, address: str, proxy: Proxy | None) -> Renewal:
     request = {
         "renew": to_pem(identity.certificate).decode(),
         "request": identity.request().decode(),
     }
     try:
         async with asyncio.timeout(LIMIT_S):
-            answer = await ask_door(door, proxy, identity.client_context("server"), request)
+            answer = await ask_endpoint(address, proxy, identity.client_context("server"), request)
     except PeerError as error:
-        return Welcome(problem=f"the server at {door} rejected the request: {error}")
+        return Renewal(problem=f"the server at {address} rejected the request: {error}")
     except (OSError, TimeoutError, ValueError) as error:
         reason = tls_reason(error)
-        return Welcome(problem=reason and f"the server at {door} is not trusted: {reason}")
+        return Renewal(problem=reason and f"the server at {address} is not trusted: {reason}")
     is_revoked = bool(answer.get("is_revoked"))
     try:
         identity.take(
             certificate=answer.get("certificate", "").encode(), revoked=answer["revoked"].encode()
         )
     except (OSError, PeerError) as error:
-        problem = f"cannot save the response of the server at {door} in {identity.folder}: {error}"
-        return Welcome(is_revoked=is_revoked, problem=problem)
-    return Welcome(answer.get("scheduler", ""), is_revoked)
+        problem = (
+            f"cannot save the response of the server at {address} in {identity.folder}: {error}"
+        )
+        return Renewal(is_revoked=is_revoked, problem=problem)
+    return Renewal(answer.get("scheduler", ""), is_revoked)

@@ -26,7 +26,7 @@ SPARE_BYTES = 8192
 Json = dict[str, Any]
 
 
-class SelfReport:
+class StatusFile:
     """Writes the status file in one data directory."""
 
     def __init__(self, folder: Path) -> None:

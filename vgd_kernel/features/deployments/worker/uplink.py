@@ -67,7 +67,7 @@ class Uplink:
     def __init__(self, options: WorkerOptions, endpoint: Endpoint, exchange: Exchange) -> None:
         assert options.identity is not None
         self.pace = options.fixed_pace
-        self.server = self.problem = self._door = ""
+        self.server = self.problem = self._address = ""
         self._was_sent_away = False
         self._began_s = time.monotonic()
         self._options, self._endpoint, self._exchange = options, endpoint, exchange
@@ -144,20 +144,20 @@ class Uplink:
             self._main.call_soon_threadsafe(self._decided.set)
             pause_s = backoff_s(failures, 0.5, PACES[self.pace or STANDARD].retry_s)
             await asyncio.sleep(pause_s * random.uniform(0.5, 1))  # noqa: S311 - spreads a fleet
-            while not self.pace and (heard := self._endpoint.heard) is not None:
+            while not self.pace and (contact := self._endpoint.heard) is not None:
                 self.problem = ""
-                if (left_s := heard[1] + SETTLED_S - time.monotonic()) <= 0:
+                if (left_s := contact[1] + SETTLED_S - time.monotonic()) <= 0:
                     break
                 await asyncio.sleep(left_s)
 
     def _report(self, reason: str) -> None:
-        doors = " or ".join(preferred(self._identity.doors))
-        problem = f"cannot connect to the server at {doors}: {reason}"
+        addresses = " or ".join(preferred(self._identity.doors))
+        problem = f"cannot connect to the server at {addresses}: {reason}"
         is_unreached = self._endpoint.heard is None and time.monotonic() - self._began_s > SETTLED_S
         if is_unreached and not self.pace:
             problem = (
                 f"has not been reached by a server at {self._endpoint.card.address}, and {problem}"
-                if doors
+                if addresses
                 else f"has not been reached by a server at {self._endpoint.card.address}. If it is "
                 "behind NAT or a firewall, start it with --join so that it can dial out"
             )
@@ -166,10 +166,14 @@ class Uplink:
             logger.warning("This worker %s. It keeps trying.", problem)
 
     async def _greet(self, hello: dict[str, Any]) -> tuple[Channel, dict[str, Any]]:
-        doors = sorted(preferred(self._identity.doors), key=lambda door: door != self._door)
+        addresses = sorted(
+            preferred(self._identity.doors), key=lambda address: address != self._address
+        )
         if self._was_sent_away:  # it would be the first to answer again
-            doors, self._was_sent_away = doors[1:] or doors, False
-        self._door, streams = await dial_any(doors, UPLINK, self._context, self._options.proxy)
+            addresses, self._was_sent_away = addresses[1:] or addresses, False
+        self._address, streams = await dial_any(
+            addresses, UPLINK, self._context, self._options.proxy
+        )
         channel = Channel(*streams)
         try:
             self.server = self._identity.watch(channel.writer)[0].name
@@ -200,7 +204,7 @@ class Uplink:
             self._main.call_soon_threadsafe(self._decided.set)
             logger.info(
                 "Dialed out to the server at %s%s. This worker runs flows, but no Dask tasks.",
-                self._door,
+                self._address,
                 why and f", because {why}",
             )
             channel.write({"pace": self.pace})
@@ -246,10 +250,10 @@ class Uplink:
     def _accept(self, name: str, streams: Streams) -> None:
         far = MeshStream(*streams)
         if name == LINK and self.pace:
-            ours, theirs = socket.socketpair()
-            server = f"{self.server} at {self._door}"
-            self._main.call_soon_threadsafe(self._endpoint.adopt, theirs, server)
-            adopt(self._links, ours, partial(splice, far=far))
+            local, remote = socket.socketpair()
+            server = f"{self.server} at {self._address}"
+            self._main.call_soon_threadsafe(self._endpoint.adopt, remote, server)
+            adopt(self._links, local, partial(splice, far=far))
         elif name == WIRES:
             self._tasks.spawn(self._receive_wires(far)).add_done_callback(lambda _: far.abort())
         else:

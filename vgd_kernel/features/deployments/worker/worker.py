@@ -24,25 +24,25 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.feature import parts
-from vgd_kernel.features.deployments.announcing import leave_card
+from vgd_kernel.features.deployments.announcing import write_card
 from vgd_kernel.features.deployments.planner import DASK
-from vgd_kernel.features.deployments.pulse import Pulse
+from vgd_kernel.features.deployments.pulse import Heartbeat
 from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.wires.sockets import Authorize
-from vgd_kernel.features.deployments.worker.autonomy import Autonomy
+from vgd_kernel.features.deployments.worker.autonomy import OfflineTasks
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
-from vgd_kernel.features.deployments.worker.home import Home
+from vgd_kernel.features.deployments.worker.home import DataDirectory
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.reaching import Reach
+from vgd_kernel.features.deployments.worker.reaching import AddressFinder
 from vgd_kernel.features.deployments.worker.readiness import Readiness, drain
 from vgd_kernel.features.deployments.worker.readings import worker_samples
-from vgd_kernel.features.deployments.worker.restarting import Restart
+from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
 from vgd_kernel.features.deployments.worker.self_limit import exit_when_stuck
 from vgd_kernel.features.deployments.worker.worker_options import (
     WorkerOptions,
     check_ports,
     name_of,
-    settled,
+    resolve_options,
     used_identity,
 )
 from vgd_kernel.features.edge.table_model import EdgeTables
@@ -96,17 +96,19 @@ async def serve(
             ran.
     """
     has_own_signals, stop = stop is None, stop or asyncio.Event()
-    end = partial(_end, stop, options.restart)
+    end = partial(_request_stop, stop, options.restart)
     if has_own_signals:
         on_stop_request(end)
     if options.restart is not None:
         options.restart.stop = stop.set
     identity, home = used_identity(options.scheduler, options.identity), options.home
-    reach = Reach(options.host, home.address[0] if home else "", options.mesh)
+    finder = AddressFinder(options.host, home.address[0] if home else "", options.mesh)
     # A device may boot before its network is there, and get another address later.
     is_roaming = identity is not None and (home is not None or not options.scheduler)
-    address = await reach.address(options.scheduler) if is_roaming else settled(options).host
-    options = settled(replace(options, host=address or LOOPBACK))
+    address = (
+        await finder.address(options.scheduler) if is_roaming else resolve_options(options).host
+    )
+    options = resolve_options(replace(options, host=address or LOOPBACK))
     check_ports(options)
     membership = Membership(
         options.scheduler,
@@ -123,29 +125,29 @@ async def serve(
         options.tables.sign_as(name_of(options))
         services = {**services, EdgeTables: options.tables}
     host = _make_host(options, registry, services, environment)
-    autonomy, tasks = Autonomy(host, membership, identity), TaskSet("worker")
+    offline, tasks = OfflineTasks(host, membership, identity), TaskSet("worker")
     async with contextlib.AsyncExitStack() as stack:
         stack.push_async_callback(host.close)
         if (own_limit_s := busy_limit_s) is not None:
             limiting = exit_when_stuck(
-                lambda: (autonomy.endpoint and autonomy.endpoint.busy_limit_s) or own_limit_s
+                lambda: (offline.endpoint and offline.endpoint.busy_limit_s) or own_limit_s
             )
             stack.push_async_callback(cancel_and_wait, asyncio.ensure_future(limiting))
         if home is None or not home.is_clone:
             await host.resume()
         while True:
             async with _listening(options, host, end, membership.move) as endpoint:
-                autonomy.endpoint = endpoint
+                offline.endpoint = endpoint
                 if options.embedded and options.scratch is not None:
-                    await asyncio.to_thread(leave_card, options.scratch, endpoint.card)
+                    await asyncio.to_thread(write_card, options.scratch, endpoint.card)
                 if on_ready is not None:
                     on_ready(endpoint.card)
-                _begin_tasks(options, autonomy, tasks, stop)
+                _begin_tasks(options, offline, tasks, stop)
                 if address:
                     _note_address(endpoint.card, home)
                 join = membership.run if address else partial(asyncio.sleep, 0)
                 tasks.spawn(endpoint.uplink.run(join) if endpoint.uplink else join())
-                moved = _next_address(reach, address, membership, autonomy) if is_roaming else None
+                moved = _next_address(finder, address, membership, offline) if is_roaming else None
                 try:
                     address = await _until(stop, moved)
                     if not address:
@@ -162,39 +164,41 @@ async def serve(
             host.move(address)
     if endpoint.expulsion:
         raise PlatformError(endpoint.expulsion)
-    if identity is not None and (identity.is_revoked or autonomy.is_revoked):
+    if identity is not None and (identity.is_revoked or offline.is_revoked):
         if home is not None:
             await home.clear()
         raise PlatformError(f"The certificate of the {identity.peer} was revoked. {JOIN}")
 
 
 def _begin_tasks(
-    options: WorkerOptions, autonomy: Autonomy, tasks: TaskSet, stop: asyncio.Event
+    options: WorkerOptions, offline: OfflineTasks, tasks: TaskSet, stop: asyncio.Event
 ) -> None:
-    assert autonomy.endpoint is not None
+    assert offline.endpoint is not None
     if options.orphan_timeout_s is not None:
-        tasks.spawn(_end_as_orphan(autonomy.endpoint, options.orphan_timeout_s, stop))
+        tasks.spawn(_exit_if_orphaned(offline.endpoint, options.orphan_timeout_s, stop))
     if options.tables is not None:
-        syncing = share_tables(options.tables, autonomy.endpoint.mesh)
-        autonomy.endpoint.table_progress = lambda: syncing.progress
-        autonomy.table_problems = syncing.problems
+        syncing = share_tables(options.tables, offline.endpoint.mesh)
+        offline.endpoint.table_progress = lambda: syncing.progress
+        offline.table_problems = syncing.problems
         tasks.spawn(syncing.run())
     if options.home is not None:
-        tasks.spawn(autonomy.report(options.home))
+        tasks.spawn(offline.report(options.home))
         if options.identity is not None:
-            tasks.spawn(autonomy.seek_servers(stop.set, options.proxy))
+            tasks.spawn(offline.seek_servers(stop.set, options.proxy))
 
 
-def _note_address(card: WorkerCard, home: Home | None) -> None:
+def _note_address(card: WorkerCard, home: DataDirectory | None) -> None:
     if home is not None:
         home.note_address(card.host, int(card.wires_address.rpartition(":")[2]))
 
 
-async def _next_address(reach: Reach, present: str, member: Membership, autonomy: Autonomy) -> str:
+async def _next_address(
+    finder: AddressFinder, present: str, member: Membership, offline: OfflineTasks
+) -> str:
     """Wait until the worker is offline and its address has changed; return the new one."""
     while True:
         await asyncio.sleep(ADDRESS_CHECK_S)
-        address = await reach.address(member.scheduler) if autonomy.is_alone else ""
+        address = await finder.address(member.scheduler) if offline.is_alone else ""
         if address not in ("", present):
             return address
 
@@ -262,12 +266,12 @@ async def _listening(
     identity, address, home = options.identity, options.host, options.home
     assert host.exchange is not None
     context = None if identity is None else identity.server_context("server")
-    pulse = Pulse(address, context, options.port_of("pulse"))
+    heartbeat = Heartbeat(address, context, options.port_of("pulse"))
     card = WorkerCard(
         name=name_of(options),
         host=address,
         port=options.port_of("link"),
-        pulse_port=pulse.port,
+        pulse_port=heartbeat.port,
         token=secrets.token_urlsafe(24),
         labels=dict(options.labels),
         reserved=options.reserved,
@@ -300,7 +304,7 @@ async def _listening(
     if options.restart is not None:
         _offer_restart(endpoint, options.restart)
     tasks = TaskSet("features")
-    pulse.start()
+    heartbeat.start()
     try:
         for part in parts("worker_part"):
             if (work := part.attach(endpoint, host, options)) is not None:
@@ -313,7 +317,7 @@ async def _listening(
     finally:
         await tasks.close()
         await endpoint.close()
-        pulse.stop()
+        heartbeat.stop()
         if endpoint.uplink is not None:
             host.exchange.use_relay(None, options.fixed_pace)
             await endpoint.uplink.close()
@@ -338,7 +342,7 @@ def _open_exchange(options: WorkerOptions, authorize: Authorize) -> Exchange:
     return exchange
 
 
-def _offer_restart(endpoint: Endpoint, restart: Restart) -> None:
+def _offer_restart(endpoint: Endpoint, restart: ProcessRestart) -> None:
     async def answer(request: dict[str, Any]) -> None:
         logger.info("Restarting at the server's request")
         restart.request()
@@ -347,13 +351,13 @@ def _offer_restart(endpoint: Endpoint, restart: Restart) -> None:
     endpoint.card = replace(endpoint.card, capabilities=(*endpoint.card.capabilities, RESTART))
 
 
-def _end(stop: asyncio.Event, restart: Restart | None) -> None:
+def _request_stop(stop: asyncio.Event, restart: ProcessRestart | None) -> None:
     if restart is not None:
         restart.is_canceled = True
     stop.set()
 
 
-async def _end_as_orphan(endpoint: Endpoint, timeout_s: float, stop: asyncio.Event) -> None:
+async def _exit_if_orphaned(endpoint: Endpoint, timeout_s: float, stop: asyncio.Event) -> None:
     while True:
         silent_s = 0.0 if endpoint.connected else time.monotonic() - endpoint.silent_since
         if silent_s >= timeout_s:

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 from vgd_kernel.features.deployments.uplink.pace import METERED, STANDARD
-from vgd_kernel.features.deployments.worker.home import Home
-from vgd_kernel.features.deployments.worker.restarting import Restart
+from vgd_kernel.features.deployments.worker.home import DataDirectory
+from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.hosts import is_loopback
@@ -65,7 +65,7 @@ class WorkerOptions:
     embedded: bool = False
     identity: Identity | None = None
     telemetry: TelemetrySettings | None = None
-    home: Home | None = None
+    home: DataDirectory | None = None
     mesh: MeshSettings | None = None
     tables: TableFile | None = None
     wire_logs: Path | None = None
@@ -75,7 +75,7 @@ class WorkerOptions:
     proxy: Proxy | None = None
     port: int = 0
     has_task_cluster: bool = False
-    restart: Restart | None = None
+    restart: ProcessRestart | None = None
 
     @property
     def fixed_pace(self) -> str:
@@ -87,7 +87,7 @@ class WorkerOptions:
         return self.port and self.port + ("link", "pulse", "wires", "dask").index(purpose)
 
 
-def settled(options: WorkerOptions) -> WorkerOptions:
+def resolve_options(options: WorkerOptions) -> WorkerOptions:
     """Return options with the address to listen on, and the identity only where it is needed.
 
     Raises:

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from vgd_kernel.features.deployments.control.catalogue import check_placing
+from vgd_kernel.features.deployments.control.catalogue import check_placement
 from vgd_kernel.features.deployments.planner import missing_modules
 from vgd_kernel.features.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
 from vgd_kernel.features.kubernetes.operator import identities, manifests, migration, steering
@@ -271,7 +271,7 @@ class Reconciler:
     def _uncopyable(self, request: Json) -> Condition | None:
         if request is not self._copied:
             try:
-                check_placing(request["flow"], Placement(), {MAIN: 2})
+                check_placement(request["flow"], Placement(), {MAIN: 2})
             except NodeConfigError as error:
                 return Condition(False, "NotScalable", str(error))
             self._copied = request

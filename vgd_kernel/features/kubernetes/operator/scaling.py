@@ -18,7 +18,7 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from vgd_kernel.features.deployments.control.scaling import AT_EASE
+from vgd_kernel.features.deployments.control.scaling import LIGHT_LOAD
 from vgd_kernel.features.kubernetes.operator.spec import Autoscaling
 
 PRESSED_S = 2.0
@@ -69,7 +69,7 @@ class Autoscaler:
         elif now_s - self._pressed_since >= PRESSED_S:
             target, self._pressed_since = need, None
         # pods that have not joined say nothing, and silence is no calm
-        floor = math.ceil(reading.load / AT_EASE) if reading.latencies_s else target
+        floor = math.ceil(reading.load / LIGHT_LOAD) if reading.latencies_s else target
         self._needs.append((now_s, max(need, floor)))
         while self._needs[0][0] < now_s - rules.calm_seconds:
             self._needs.popleft()
