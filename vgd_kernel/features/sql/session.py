@@ -15,8 +15,7 @@ from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
 from vgd_kernel.features.sql.incoming import Bound, Incoming, quoted
 from vgd_kernel.features.sql.model import BulkError, Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.statements import Script, Statement, parse_script
-from vgd_kernel.features.sql.usage import summed_columns
+from vgd_kernel.features.sql.statements import Script, Statement, parse_script, summed_columns
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.libraries import import_failure
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from vgd_kernel.features.sql.incoming import NUMERIC
 from vgd_kernel.features.sql.model import Connection, Database
-from vgd_kernel.features.sql.usage import calculated_names, inserted_names, sorted_names
+from vgd_kernel.features.sql.statements import calculated_names, inserted_names, sorted_names
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
 from vgd_kernel.model import Context, Message
 
