@@ -1,4 +1,4 @@
-"""The alerts of a platform: evaluates rules on each snapshot, stores what changed, and tells."""
+"""The alert service: evaluates rules on each snapshot, stores changes, and notifies."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ Json = dict[str, Any]
 MOST_SILENCES = 200
 
 MOST_LETTERS = 20
-"""Letters that wait for one receiver who is away; the oldest is given up for a new one."""
+"""Queued notifications per unreachable receiver; a new one displaces the oldest."""
 
 _BROKEN_RULES = "VgdAlertRulesBroken"
 
@@ -44,7 +44,7 @@ logger = logging.getLogger(__name__)
 
 
 class Alerts:
-    """All calls on the loop of the platform."""
+    """Manages alerts, silences and their notifications. Use it on the platform's event loop."""
 
     def __init__(
         self,
@@ -55,15 +55,7 @@ class Alerts:
         *,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """Prepare; `start` does the work.
-
-        Args:
-            table: What outlives a restart.
-            settings: Name the rules and the receivers.
-            root: Folder that the paths of rule files are relative to.
-            courier: Delivers the letters.
-            clock: Wall-clock seconds.
-        """
+        """Set up the service; the paths of rule files are relative to ``root``."""
         self._table = table
         self._courier = courier
         self._clock = clock
@@ -82,7 +74,7 @@ class Alerts:
         self._tasks = TaskSet("alerts")
 
     async def start(self) -> None:
-        """Go on from what was stored; letters that were not delivered are tried again."""
+        """Restore the stored state, and retry undelivered notifications."""
         stored = await asyncio.to_thread(self._table.read)
         if stored is not None:
             self._book.restore(stored)
@@ -93,12 +85,12 @@ class Alerts:
         await self._read_rules()
 
     async def close(self) -> None:
-        """Stop; what was not told is told by the next server."""
+        """Stop; the next server sends the remaining notifications."""
         await self._tasks.close()
         await self._store_or_log()
 
     async def observe(self, snapshot: Snapshot) -> None:
-        """Evaluate the rules on a snapshot, and tell what is due."""
+        """Evaluate the rules on a snapshot, and send the notifications that are due."""
         await self._read_rules()
         evaluation = await asyncio.to_thread(self._book.evaluate, snapshot)  # 0.2 s for 500 flows
         self._changed(self._book.enter(evaluation, snapshot.time_s))
@@ -120,7 +112,7 @@ class Alerts:
     # -- for other parts of the platform ---------------------------------------------------------
 
     def subscribe(self, subscriber: Callable[[Json], object]) -> Callable[[], None]:
-        """Call with every alert that begins to fire or is resolved; return what ends that."""
+        """Call back for each alert that fires or resolves; return a function to unsubscribe."""
         self._subscribers.append(subscriber)
         return lambda: self._subscribers.remove(subscriber)
 
@@ -134,9 +126,9 @@ class Alerts:
         description: str = "",
         labels: Mapping[str, str] | None = None,
     ) -> None:
-        """Fire an alert that no rule raises, until `resolve` or a day after the last such call.
+        """Fire an alert without a rule, until `resolve` or a day after the last such call.
 
-        Name, flow and labels tell it from others. It is told, silenced and acknowledged like any.
+        Name, flow and labels identify it. It is reported, silenced and acknowledged like any other.
         """
         identity = _identity(name, flow, labels)
         if alert_id({**identity, "severity": severity}) not in self._book.alerts:
@@ -147,7 +139,7 @@ class Alerts:
     def resolve(
         self, name: str, *, flow: str = "", labels: Mapping[str, str] | None = None
     ) -> None:
-        """End what `note` has fired; harmless when there is nothing."""
+        """Resolve an alert that `note` fired, if there is one."""
         identity = _identity(name, flow, labels)
         for id, alert in tuple(self._book.alerts.items()):
             if alert.is_note and alert.labels == {**identity, "severity": alert.labels["severity"]}:
@@ -162,7 +154,7 @@ class Alerts:
     # -- for people ------------------------------------------------------------------------------
 
     def overview(self, since_s: float = 0.0) -> Json:
-        """Return alerts, those resolved since a time, silences, and what is in their way."""
+        """Return current alerts, those resolved since a time, silences and problems."""
         book = self._book
         alerts = sorted(book.alerts.values(), key=lambda alert: (alert.state, -alert.since))
         resolved = (each for each in reversed(book.resolved) if (each.resolved or 0) >= since_s)
@@ -178,7 +170,7 @@ class Alerts:
         return [rule.to_json() for rule in self._book.rules if not rule.is_recording]
 
     async def acknowledge(self, id: str, *, by: str) -> Json:
-        """Note that somebody sees to an alert: no reminders follow, its end is still told.
+        """Acknowledge an alert. Reminders stop, but its resolution is still reported.
 
         Raises:
             UnknownAlertError: There is none.
@@ -192,7 +184,7 @@ class Alerts:
     async def silence(
         self, matchers: Mapping[str, str], duration_s: float, *, by: str, comment: str = ""
     ) -> Json:
-        """Tell nobody, for a time, of the alerts that have all these labels.
+        """Temporarily mute the alerts that have all of these labels.
 
         Raises:
             FlowError: There are `MOST_SILENCES` already.
@@ -238,7 +230,7 @@ class Alerts:
         del waiting[1 : 1 + max(0, len(waiting) - MOST_LETTERS)]  # the first is on its way
 
     async def _deliver(self, receiver: str) -> None:
-        """Deliver the letters of one receiver in order: a recovery never overtakes its alert."""
+        """Deliver one receiver's notifications in order, so no recovery overtakes its alert."""
         to, waiting = self._receivers[receiver], self._letters[receiver]
         while waiting:
             body = waiting[0]
@@ -266,7 +258,7 @@ class Alerts:
     async def _store_or_log(self) -> None:
         try:
             await self._store()
-        except sqlite3.Error as error:  # a full disk must not end the alerts that tell of it
+        except sqlite3.Error as error:  # a full disk must not stop the alerts that report it
             logger.warning("Cannot store the alerts: %s", error)
 
     async def _store(self) -> None:
@@ -289,7 +281,7 @@ def _identity(name: str, flow: str, labels: Mapping[str, str] | None) -> dict[st
 
 
 def _shown(to: str) -> str:
-    """Return a receiver without the path and password of a web address."""
+    """Return a receiver without the path and password of its URL."""
     if is_apprise_receiver(to):
         return f"{to.partition('://')[0]}://…"
     url = to.removeprefix("slack:")

@@ -1,4 +1,4 @@
-"""The calls of a `Client` about the health of flows, recorded series and alerts."""
+"""Client methods for the health of flows, recorded series and alerts."""
 
 from __future__ import annotations
 

@@ -17,21 +17,20 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments
 
 ANSWER_LIMIT_S = 3.0
-"""A worker that is silent for so long does not hold up the round of all others."""
+"""Timeout per worker, so that an unresponsive one does not hold up the others."""
 
 logger = logging.getLogger(__name__)
 
 
 class ClusterSamples:
-    """A source for the collector: one request to each worker."""
+    """The source of samples for all deployments and workers; it starts no worker."""
 
     def __init__(self, deployments: Deployments, *, answer_limit_s: float = ANSWER_LIMIT_S) -> None:
-        """Look at these deployments; no worker is started for that."""
         self._deployments = deployments
         self._answer_limit_s = answer_limit_s
 
     async def __call__(self) -> list[Sample]:
-        """Return the samples of now."""
+        """Return the current samples, with one request to each worker."""
         links = tuple(self._deployments.controller.links.values())
         batches = await asyncio.gather(*map(self._of_worker, links))
         return [*self._of_deployments(), *(sample for batch in batches for sample in batch)]

@@ -1,4 +1,4 @@
-"""The collector: asks its sources for samples, again and again, and hands out snapshots."""
+"""The metrics collector: polls deployments and workers, and publishes snapshots."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ logger = logging.getLogger(__name__)
 
 
 class Collector:
-    """Makes snapshots. All calls on the loop that started it.
+    """Takes snapshots of its sources. Use it on the event loop that started it.
 
     Attributes:
         interval_s: Time between two snapshots.
@@ -36,7 +36,6 @@ class Collector:
         clock: Callable[[], float] = time.time,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Prepare; `start` does the work."""
         self.interval_s = interval_s
         self.latest = Snapshot(clock(), ())
         self._clock = clock
@@ -49,12 +48,12 @@ class Collector:
         self._tasks = TaskSet("collector")
 
     def add_source(self, source: Source) -> Callable[[], None]:
-        """Ask a function for samples in every round; return what ends that."""
+        """Poll a function for samples in every round; return a function that removes it."""
         self._sources.append(source)
         return lambda: self._sources.remove(source)
 
     def subscribe(self, subscriber: Subscriber) -> Callable[[], None]:
-        """Hand every snapshot to a function; return what ends that."""
+        """Pass every snapshot to a function; return a function to unsubscribe."""
         self._subscribers.append(subscriber)
         return lambda: self._subscribers.remove(subscriber)
 
@@ -63,7 +62,6 @@ class Collector:
         self._tasks.spawn(self._run())
 
     async def close(self) -> None:
-        """Collect no more."""
         await self._tasks.close()
 
     async def _run(self) -> None:
@@ -91,7 +89,7 @@ class Collector:
             return snapshot
 
     async def samples(self) -> list[Sample]:
-        """Return the samples of now, without making a snapshot of them."""
+        """Return the current samples, without publishing a snapshot."""
         batches = await asyncio.gather(*map(_ask, tuple(self._sources)))
         return [sample for batch in batches for sample in batch]
 

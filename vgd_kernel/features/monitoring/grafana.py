@@ -21,9 +21,9 @@ _ROWS = {
 }
 _UNITS = {"seconds": "s", "bytes": "bytes"}
 _WIDTH, _HEIGHT = 8, 7
-"""Of a panel; Grafana's grid is 24 wide."""
+"""The size of a panel; Grafana's grid is 24 wide."""
 _MOST_LINES = 20
-"""Of each query at a moment, so that 500 flows stay readable."""
+"""Limit for each query, so that 500 flows stay readable."""
 
 
 def dashboard() -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""The HTTP requests of InfluxDB 1, 2 and 3 and of VictoriaMetrics, and their answers; no I/O.
+"""The protocols of InfluxDB 1 to 3 and VictoriaMetrics: requests, responses and points. No I/O.
 
 | version | writes to | asks at | in |
 | --- | --- | --- | --- |
@@ -54,30 +54,29 @@ class InfluxError(PeerError):
     """
 
     def __init__(self, text: str, *, status: int) -> None:
-        """Keep the text and the status."""
         super().__init__(text)
         self.status = status
 
     @property
     def is_final(self) -> bool:
-        """Whether the data are to blame, so that another attempt gets the same answer."""
+        """Whether the data is at fault, so that a retry would fail again."""
         return self.status in (400, 413, 422)
 
 
 @dataclass(frozen=True, slots=True)
 class Influx:
-    """A database, and who uses it.
+    """The address and credentials of a database; builds requests and parses responses.
 
     Attributes:
-        url: Of the server, without the path of its API.
-        version: What it speaks.
+        url: The server's URL, without the path of its API.
+        version: The API version.
         database: The database; in version 2 the bucket.
-        policy: Retention policy of version 1.
-        org: Organisation of version 2.
-        user: With `password`, where there is no token.
-        password: Of the user.
-        token: Of the API.
-        timeout_s: For each request.
+        policy: The retention policy, in version 1.
+        org: The organization, in version 2.
+        user: The user name, if there is no token.
+        password: The user's password.
+        token: The API token.
+        timeout_s: The timeout for each request.
     """
 
     url: str
@@ -169,11 +168,7 @@ class Influx:
 
 
 def check(answer: HttpAnswer) -> None:
-    """Do nothing when a request went well.
-
-    Raises:
-        InfluxError: It did not; with the words of the server, and what to do.
-    """
+    """Raise `InfluxError` with the server's message and advice if a request failed."""
     if 200 <= answer.status < 300:
         return
     reason = answer.body.decode(errors="replace").strip()

@@ -1,8 +1,8 @@
-r"""Points as lines of InfluxDB's line protocol, which VictoriaMetrics reads too.
+r"""InfluxDB's line protocol, which VictoriaMetrics reads too.
 
-Source: InfluxData, "Line protocol reference". It has no way to write a line break in a name or a
-tag, nor a backslash at their end; so a break becomes the two characters ``\n``, as in the makers'
-clients, and such a backslash gets a space behind it. No text can begin another tag or line.
+Source: InfluxData, "Line protocol reference". It cannot express a line break in a name or a tag, or
+a backslash at their end. So a break becomes the two characters ``\n``, as in the official clients,
+and such a backslash is followed by a space. No string can inject another tag or line.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED
 
 MOST_NS = 2**63 - 2
-"""The latest time that InfluxDB takes, in the year 2262; the earliest is its negative."""
+"""The latest time that InfluxDB accepts, in the year 2262; the earliest is its negative."""
 
 _BREAKS = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
 _IN_MEASUREMENT = str.maketrans({",": "\\,", " ": "\\ ", **_BREAKS})
@@ -28,10 +28,10 @@ _INTEGER = re.compile(r"-?[0-9]{1,19}i")
 
 
 def line(measurement: str, tags: Mapping[str, Any], fields: Mapping[str, Any], time_ns: int) -> str:
-    """Return one point.
+    """Return one point in line protocol.
 
-    Numbers are floats, so that 20 and 20.5 fit into one field; a text like ``"20i"`` is an
-    integer. Empty tags and fields without a value (null, NaN, infinity) are left out.
+    Numbers are floats, so that 20 and 20.5 fit into one field; a string like ``"20i"`` is an
+    integer. Empty tags and fields without a value (null, NaN, infinity) are omitted.
 
     Raises:
         MessageError: No field is left, or a name, a value or the time cannot be written.
@@ -74,7 +74,7 @@ def _closed(escaped: str) -> str:
 
 
 def _value(key: str, value: Any) -> str:
-    """Return a field's value as it is written, an empty text for none."""
+    """Format a field's value; a missing one becomes an empty string."""
     if getattr(value, "shape", None) == ():  # a scalar of NumPy
         value = value.item()
     if value is None or value is UNDEFINED:

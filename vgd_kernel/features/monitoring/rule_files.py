@@ -1,4 +1,4 @@
-"""The files of alerting rules, read again when they change."""
+"""Loads alerting rule files, and reloads them when they change."""
 
 from __future__ import annotations
 
@@ -37,7 +37,6 @@ class RuleFiles:
     """
 
     def __init__(self, paths: Sequence[Path]) -> None:
-        """Read nothing yet."""
         self.rules: list[Rule] = []
         self.problems: list[str] = []
         self._paths = paths
@@ -45,7 +44,7 @@ class RuleFiles:
         self._rules: dict[Path, list[Rule]] = {}
 
     def refresh(self) -> bool:
-        """Read the files if one has changed, and tell whether one has. Blocks."""
+        """Reload the files if one has changed, and return whether one has. Blocks."""
         stamps = [file_stamp(path) for path in self._paths]
         if stamps == self._stamps:
             return False

@@ -1,4 +1,4 @@
-"""What the engine asks for in order to export traces."""
+"""Provides the tracing service to runs."""
 
 from __future__ import annotations
 

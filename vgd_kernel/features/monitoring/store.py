@@ -1,4 +1,4 @@
-"""Alerts, silences and undelivered letters: one JSON document, replaced when they change."""
+"""Stores alerts, silences and undelivered notifications as one JSON document."""
 
 from __future__ import annotations
 
@@ -9,10 +9,9 @@ from vgd_kernel.system.sqlite import Database
 
 
 class AlertTable:
-    """Reads and writes that document."""
+    """Reads and writes the JSON document with the state of alerts."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def read(self) -> dict[str, Any] | None:

@@ -1,4 +1,4 @@
-"""The tracing service of a process, and spans on their way to an OpenTelemetry back end."""
+"""The tracing service, which exports spans to an OpenTelemetry back end."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from vgd_kernel.model.tracing import TRACE_VARIABLE, Span, Tracing
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 
 MOST_WAITING = 20_000
-"""Spans that wait for the back end; then the oldest are dropped, and the flows go on."""
+"""Maximum queued spans; beyond it the oldest are dropped, so flows keep running."""
 
 BATCH = 512
 SEND_EVERY_S = 1.0
@@ -33,7 +33,7 @@ logger = logging.getLogger(__name__)
 
 
 def make_tracing(settings: TelemetrySettings, environment: Mapping[str, str]) -> Tracing:
-    """Return the service as the settings say; a job's run goes on with its caller's trace."""
+    """Return the configured service; a job's run continues its caller's trace."""
 
     def share_of(run: str) -> float:
         is_meant = not settings.trace_flows or deployment_of(run) in settings.trace_flows
@@ -49,7 +49,7 @@ def make_tracing(settings: TelemetrySettings, environment: Mapping[str, str]) ->
 
 
 class Exporter:
-    """Sends spans by OTLP/HTTP from a thread, which starts, and loads the SDK, with the first."""
+    """Sends spans by OTLP/HTTP from a thread, which the first span starts, to load the SDK late."""
 
     def __init__(self, endpoint: str) -> None:
         """Take the address of the back end, with or without ``/v1/traces``."""
@@ -60,7 +60,7 @@ class Exporter:
         self._closed = threading.Event()
 
     def __call__(self, span: Span) -> None:
-        """Take a span that has ended."""
+        """Queue a finished span."""
         self._waiting.append(span)
         if self._thread is None:
             with self._starting:
@@ -70,7 +70,7 @@ class Exporter:
                     atexit.register(self.close)
 
     def close(self) -> None:
-        """Send what waits, for `TIMEOUT_S` at most, and then no more."""
+        """Flush the queued spans for at most `TIMEOUT_S`, and stop."""
         self._closed.set()
         if self._thread is not None:
             self._thread.join(TIMEOUT_S)
@@ -101,7 +101,7 @@ class Exporter:
 
 
 def _converter() -> Callable[[Span], Any]:
-    """Return what makes a span of the SDK of one of ours; each flow is a service."""
+    """Return a function that converts our spans to the SDK's; each flow is a service."""
     from opentelemetry.sdk.resources import OTELResourceDetector, Resource
     from opentelemetry.sdk.trace import ReadableSpan
     from opentelemetry.sdk.util.instrumentation import InstrumentationScope

@@ -1,1 +1,1 @@
-"""Rules, the alerts that they raise, and the messages that tell of them. Pure."""
+"""Alerting rules, the state of alerts, and the grouping of their notifications. Pure."""

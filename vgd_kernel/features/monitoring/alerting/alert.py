@@ -1,4 +1,4 @@
-"""An alert and a silence, as they are stored and as the API tells them."""
+"""The data model of alerts and silences, for the store and the REST API."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ class UnknownAlertError(FlowError):
 
 @dataclass(slots=True)
 class Alert:
-    """Something that is wrong. Times are those of the wall clock.
+    """A pending, firing or resolved alert. Times are wall-clock seconds.
 
     Attributes:
-        labels: Tell it from all others; ``alertname`` is its name.
+        labels: Its identity; ``alertname`` is its name.
         summary: One sentence.
-        description: More about it, may be empty.
+        description: Details; may be empty.
         runbook: What to do.
-        value: Of its expression; None for a note, and where it is no finite number.
-        since: When its condition began to hold.
+        value: The value of its expression; None for a note, or if it is not finite.
+        since: When its condition became true.
         state: It is pending until its condition has held for long enough.
-        resolved: When it ended.
-        acknowledged: ``by`` whom and ``at`` what time; then nobody is reminded of it.
-        is_note: A part of the platform raised it, and no rule.
+        resolved: When it was resolved.
+        acknowledged: ``by`` whom and ``at`` what time; this stops reminders.
+        is_note: A part of the platform fired it, not a rule.
     """
 
     labels: dict[str, str]
@@ -47,16 +47,15 @@ class Alert:
 
     @property
     def name(self) -> str:
-        """That of its rule."""
         return self.labels["alertname"]
 
     @property
     def id(self) -> str:
-        """The same for the same labels, in every process."""
+        """A hash of the labels, which is the same in every process."""
         return alert_id(self.labels)
 
     def to_json(self, *, silenced: bool = False) -> dict[str, Any]:
-        """Return it as the API tells it."""
+        """Return it as the REST API shows it."""
         return {
             "id": self.id,
             "name": self.name,
@@ -81,7 +80,7 @@ def alert_id(labels: Mapping[str, str]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Silence:
-    """Nobody is told of alerts that have all the labels of ``matchers``, ``until`` a time."""
+    """Mutes notifications for alerts that have all the labels of ``matchers``, ``until`` a time."""
 
     id: str
     until: float
@@ -90,5 +89,5 @@ class Silence:
     comment: str = ""
 
     def covers(self, alert: Alert) -> bool:
-        """Tell whether it is about an alert."""
+        """Return whether it matches an alert."""
         return all(alert.labels.get(name, "") == text for name, text in self.matchers.items())

@@ -1,10 +1,10 @@
-"""Which alerts there are: snapshots in, changes out.
+"""The alert state machine: evaluates rules on snapshots, and returns the alerts that changed.
 
 An alert is *pending* from the first snapshot in which its rule yields its series, *firing* once
 that has lasted the rule's ``for``, and *resolved* with the first snapshot without it (or
-``keep_firing_for`` later), as in Prometheus. Durations and ranges go by the time that has elapsed,
-so a wall clock that jumps neither fires nor resolves anything. A rule that cannot be evaluated
-leaves its alerts as they are.
+``keep_firing_for`` later), as in Prometheus. Durations and ranges use elapsed time, so a jump of
+the wall clock neither fires nor resolves anything. A rule that cannot be evaluated leaves its
+alerts unchanged.
 """
 
 from __future__ import annotations
@@ -24,20 +24,20 @@ from vgd_kernel.features.monitoring.promql.syntax import PromqlError, selectors
 from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 
 MOST_PER_RULE = 2000
-"""A rule that yields more series is refused: it has forgotten to aggregate."""
+"""A rule that yields more series is refused; it probably lacks an aggregation."""
 
 KEPT_RESOLVED = 1000
 
 NOTE_LIFE_S = 86_400.0
-"""A note that nobody renews or resolves ends by itself."""
+"""A note that is not renewed resolves automatically after this time."""
 
 WARM_UP_S = 120.0
-"""What fired before a restart stays so long without its series: ranges have to fill again."""
+"""After a restart, a firing alert survives this long without its series, while ranges refill."""
 
 
 @dataclass(slots=True)
 class Evaluation:
-    """What the rules say of one snapshot.
+    """The result of evaluating the rules on one snapshot.
 
     Attributes:
         holding: Id, alert and rule of each condition that holds.
@@ -62,7 +62,6 @@ class AlertBook:
     """
 
     def __init__(self) -> None:
-        """Start without rules."""
         self.rules: Sequence[Rule] = ()
         self.alerts: dict[str, Alert] = {}
         self.resolved: deque[Alert] = deque(maxlen=KEPT_RESOLVED)
@@ -88,7 +87,10 @@ class AlertBook:
         return self.enter(self.evaluate(snapshot), snapshot.time_s)
 
     def evaluate(self, snapshot: Snapshot) -> Evaluation:
-        """Do the slow half of `observe`; it touches no alert, so a thread may do it."""
+        """Evaluate the rules, the slow half of `observe`.
+
+        It changes no alert, so a thread may do it.
+        """
         history, evaluation = self._history, Evaluation()
         history.advance(self.now_s + snapshot.elapsed_s, snapshot.time_s, snapshot.samples)
         evaluation.problems += [_CUT] if history.is_cut else []
@@ -108,7 +110,7 @@ class AlertBook:
         return evaluation
 
     def enter(self, evaluation: Evaluation, time_s: float) -> list[Alert]:
-        """Do the other half of `observe`, and return what that returns."""
+        """Apply an evaluation; return the alerts that began to fire or were resolved."""
         self.silences = {id: each for id, each in self.silences.items() if each.until > time_s}
         self.problems = evaluation.problems
         changed = [alert for each in evaluation.holding for alert in self._hold(*each)]
@@ -128,7 +130,7 @@ class AlertBook:
         return vector
 
     def _hold(self, id: str, news: Alert, rule: Rule) -> list[Alert]:
-        """Take note that the condition of an alert holds; return it when it begins to fire."""
+        """Record that an alert's condition holds; return the alert if it begins to fire."""
         alert = self.alerts.setdefault(id, news)
         alert.summary, alert.description = news.summary, news.description
         alert.runbook, alert.value = news.runbook, news.value
@@ -178,11 +180,10 @@ class AlertBook:
         return self.alerts[id]
 
     def is_silenced(self, alert: Alert) -> bool:
-        """Tell whether a silence covers an alert."""
         return any(silence.covers(alert) for silence in self.silences.values())
 
     def to_json(self) -> dict[str, Any]:
-        """Return what outlives a restart."""
+        """Return the state that survives a restart."""
         return {
             "firing": [asdict(alert) for alert in self.alerts.values() if alert.state == "firing"],
             "resolved": [asdict(alert) for alert in self.resolved],
@@ -190,7 +191,7 @@ class AlertBook:
         }
 
     def restore(self, stored: dict[str, Any]) -> None:
-        """Go on from what `to_json` returned."""
+        """Restore the state from `to_json`."""
         for alert in (Alert(**fields) for fields in stored["firing"]):
             self.alerts[alert.id] = alert
             self._kept_until_s[alert.id] = self.now_s + (

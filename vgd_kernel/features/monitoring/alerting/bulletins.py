@@ -1,8 +1,9 @@
-"""When people are told of alerts, and in which words.
+"""Groups alert changes into notifications, and formats them.
 
-All news goes into one bulletin, `wait_s` after the first of it, so a storm is one message. An alert
-name that was just in a bulletin waits ten times as long, so one that flaps is no flood. These are
-Alertmanager's ``group_wait`` and ``group_interval``. What ends before it was told is never told.
+All changes go into one notification, `wait_s` after the first, so a storm is one message. An alert
+name that was just reported waits ten times as long, so flapping causes no flood. These are
+Alertmanager's ``group_wait`` and ``group_interval``. An alert that resolves before it was reported
+is never reported.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from vgd_kernel.features.monitoring.alerting.alert import Alert
 from vgd_kernel.features.monitoring.alerting.book import AlertBook
 
 LISTED = 10
-"""Alerts of one name that a text lists; it counts the others."""
+"""Maximum alerts of one name that a text lists; the rest are counted."""
 
 _GAP = 10
 _SEVERITIES = {"critical": 0, "warning": 1, "info": 2}
@@ -24,24 +25,22 @@ _SEVERITIES = {"critical": 0, "warning": 1, "info": 2}
 
 @dataclass(frozen=True, slots=True)
 class Bulletin:
-    """One message about alerts."""
+    """One notification about a group of alerts."""
 
     firing: Sequence[Alert]
     resolved: Sequence[Alert]
 
     @property
     def subject(self) -> str:
-        """One line."""
         states = (("Firing", self.firing), ("Resolved", self.resolved))
         return "; ".join(f"{word}: {_headline(alerts)}" for word, alerts in states if alerts)
 
     @property
     def text(self) -> str:
-        """The whole, for people."""
         return "\n\n".join([self.subject, *_paragraphs(self.firing), *_paragraphs(self.resolved)])
 
     def to_json(self) -> dict[str, Any]:
-        """Return what web servers and flows get."""
+        """Return the JSON body for webhooks and flows."""
         return {
             "status": "firing" if self.firing else "resolved",
             "subject": self.subject,
@@ -78,10 +77,10 @@ def _paragraphs(alerts: Sequence[Alert]) -> Iterator[str]:
 
 
 class Announcer:
-    """Knows what people were told, and decides when they are told again."""
+    """Tracks which alerts were reported, and decides when the next notification is due."""
 
     def __init__(self, wait_s: float, repeat_s: float) -> None:
-        """Gather news for ``wait_s``; remind of what is not acknowledged after ``repeat_s``."""
+        """Group changes for ``wait_s``; repeat unacknowledged alerts after ``repeat_s``."""
         self._wait_s = wait_s
         self._repeat_s = repeat_s
         self._announced: dict[str, tuple[Alert, float]] = {}
@@ -89,7 +88,7 @@ class Announcer:
         self._last_s: dict[str, float] = {}
 
     def due(self, book: AlertBook, time_s: float) -> Bulletin | None:
-        """Return the bulletin that is to go out now, if any; it counts as told."""
+        """Return the notification that is due now, if any, and mark it as sent."""
         now_s, announced = book.now_s, self._announced
         firing = {id: alert for id, alert in book.alerts.items() if alert.state == "firing"}
         audible = {id: alert for id, alert in firing.items() if not book.is_silenced(alert)}
@@ -121,10 +120,10 @@ class Announcer:
         return not is_recent and now_s - self._news_since_s[name] >= self._wait_s
 
     def to_json(self) -> list[dict[str, Any]]:
-        """Return what outlives a restart: the alerts whose end is still to be told."""
+        """Return the reported alerts whose resolution has not been reported yet."""
         return [asdict(alert) for alert, _ in self._announced.values()]
 
     def restore(self, stored: list[dict[str, Any]]) -> None:
-        """Go on from what `to_json` returned."""
+        """Restore the state from `to_json`."""
         alerts = (Alert(**fields) for fields in stored)
         self._announced = {alert.id: (alert, 0.0) for alert in alerts}

@@ -1,4 +1,4 @@
-"""Prometheus's rule files, read and evaluated."""
+"""Parses Prometheus rule files, and renders the templates of labels and annotations."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class Rule:
 
 
 def runbook_of(annotations: Mapping[str, str]) -> str:
-    """Return what to do about an alert: a text, or the address of one."""
+    """Return the runbook of an alert, as text or a URL."""
     return (annotations.get("runbook") or annotations.get("runbook_url", "")).strip()
 
 
@@ -77,7 +77,7 @@ def _entries(data: bytes, file: str) -> Iterator[tuple[Mapping[str, Any], Any]]:
 
     if len(data) > MOST_BYTES:
         raise FlowError(f"{file} exceeds the limit of {MOST_BYTES:,} bytes. Split it.")
-    try:  # every scalar is a text, as for Prometheus: `severity: no` is not False
+    try:  # every scalar is a string, as in Prometheus: `severity: no` is not False
         document = yaml.load(data, Loader=yaml.BaseLoader)  # noqa: S506 - it builds no objects
     except (yaml.YAMLError, RecursionError) as error:
         reason = " ".join(str(error).replace('in "<byte string>", ', "in ").split())

@@ -1,4 +1,4 @@
-"""``vgd alerts``: what is wrong now; acknowledge and silence it; the rules."""
+"""``vgd alerts``: list, acknowledge and silence alerts; check and export their rules."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it; 1 when a checked file has problems."""
+    """Run a subcommand; return 1 if a checked file has problems."""
     from vgd_kernel.features.monitoring.rule_files import BUILTIN, read_rule_file
 
     if arguments.verb == "export":

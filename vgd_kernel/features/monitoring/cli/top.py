@@ -75,7 +75,7 @@ def run(arguments: argparse.Namespace) -> int:
         elif arguments.once or arguments.at or not sys.stdout.isatty():
             print("\n".join(line for _, line in lines_of(overview, arguments.sort)))
         else:
-            print("\x1b[?1049h\x1b[?25l", end="")  # a screen of its own, without a cursor
+            print("\x1b[?1049h\x1b[?25l", end="")  # the alternate screen, without a cursor
             try:
                 while True:
                     print(screen(overview, arguments.sort, *shutil.get_terminal_size()), end="")
@@ -91,7 +91,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def screen(overview: Mapping[str, Any], sort: str, width: int, height: int) -> str:
-    """Return what draws the overview over a whole terminal."""
+    """Return the escape sequences that draw the overview on the full terminal."""
     lines = list(lines_of(overview, sort))
     if len(lines) > height:
         more = len(lines) - height + 1
@@ -104,7 +104,7 @@ def screen(overview: Mapping[str, Any], sort: str, width: int, height: int) -> s
 
 
 def lines_of(overview: Mapping[str, Any], sort: str) -> Iterator[tuple[str, str]]:
-    """Yield each line with its colour."""
+    """Yield each line with its color."""
     total, flows = overview["total"], _in_order(overview, sort)
     labels = Counter(map(_label, overview["flows"]))
     counts = ", ".join(f"{count} {label}" for label, count in labels.items())

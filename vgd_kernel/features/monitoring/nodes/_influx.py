@@ -1,4 +1,4 @@
-"""What *influxdb in* and *influxdb out* share: their connection, and points of a payload."""
+"""Shared code of *influxdb in* and *influxdb out*: the connection, and payloads as points."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 
 
 class Connection:
-    """The way of one node to its database.
+    """One node's connection to its database.
 
     Attributes:
-        server: As the config node names it.
+        server: The database of the config node.
     """
 
     def __init__(self, ctx: Context, id: str) -> None:
@@ -126,7 +126,7 @@ def points_of(payload: Any) -> Iterator[tuple[Mapping[str, Any], Mapping[str, An
 
 
 def nanoseconds(time: Any, unit: str) -> int:
-    """Return a time: a date, its ISO text, or a number of some unit since 1970.
+    """Convert a datetime, an ISO string or a number in some unit to nanoseconds since 1970.
 
     Raises:
         MessageError: It is none of these.
@@ -141,7 +141,7 @@ def nanoseconds(time: Any, unit: str) -> int:
         if not isinstance(time, bool) and math.isfinite(time):
             return int(Decimal(str(time)) * UNITS_NS[unit])
     except (ValueError, TypeError, KeyError, OverflowError):
-        pass  # told below
+        pass  # reported below
     raise MessageError(
         f'Invalid time {time!r:.60} with the unit "{unit}". Use a date, an ISO 8601 string, or a '
         f"number in one of these units: {', '.join(UNITS_NS)}."

@@ -1,4 +1,4 @@
-"""The influxdb node: where a time series database is, and who uses it."""
+"""The influxdb config node: the address and credentials of a time series database."""
 
 from __future__ import annotations
 

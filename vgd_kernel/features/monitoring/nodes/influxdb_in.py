@@ -1,4 +1,4 @@
-"""The influxdb in node: asks a time series database."""
+"""The influxdb in node: queries a time series database."""
 
 from __future__ import annotations
 
@@ -81,7 +81,6 @@ class InfluxdbIn(Node):
     org: Text = text_field("organisation", title="Organization")
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         connection = Connection(ctx, self.influxdb)
         version = connection.server.version
 

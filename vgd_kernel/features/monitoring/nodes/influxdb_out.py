@@ -85,7 +85,6 @@ class InfluxdbOut(Node):
     bucket: Text = text_field("bucket", title="Bucket")
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         connection = Connection(ctx, self.influxdb)
         server = self._target(connection.server)
         unit = (self.precision or "ns") if server.version == "1.x" else (self.unit or "ms")

@@ -1,1 +1,1 @@
-"""The part of PromQL that alerts are written in; the rest is refused by name."""
+"""The subset of PromQL for alerting rules; anything else is refused by name."""

@@ -1,4 +1,4 @@
-"""The value of an expression at the newest moment of a history."""
+"""Evaluates PromQL expressions against the recent samples that the rules need."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def _quantiles(share: float, vector: Vector) -> Vector:
         try:
             histograms[labels - {("le", bound)}] |= {float(bound): count}
         except ValueError:
-            continue  # Prometheus passes over what is no bucket
+            continue  # Prometheus ignores series that are not buckets
     return {labels: _quantile(share, buckets) for labels, buckets in histograms.items() if buckets}
 
 

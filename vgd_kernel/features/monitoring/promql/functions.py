@@ -1,4 +1,4 @@
-"""The arithmetic of PromQL: IEEE 754 without exceptions, and Prometheus's ``functions.go``."""
+"""PromQL operators and functions, as in Prometheus's ``functions.go``; IEEE 754, no exceptions."""
 
 from __future__ import annotations
 
@@ -155,4 +155,4 @@ SIGNATURES: Mapping[str, tuple[tuple[Kind, ...], Kind]] = {
     "vector": (("scalar",), "vector"),
     "time": ((), "scalar"),
 }
-"""Each function with what it takes and what it returns."""
+"""The argument kinds and the result kind of each function."""

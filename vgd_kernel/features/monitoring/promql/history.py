@@ -12,23 +12,22 @@ from vgd_kernel.features.monitoring.promql.syntax import Selector
 from vgd_kernel.services.telemetry.snapshot import Sample
 
 Labels = frozenset[tuple[str, str]]
-"""Without those that are empty, which Prometheus does not tell from missing ones."""
+"""The labels of a series, without empty ones, which Prometheus treats as missing."""
 
 MOST_POINTS = 4_000_000
 """64 MB. The shipped rules take 0.6 million for 500 flows."""
 
 
 class History:
-    """Holds no more than the selectors of the rules can see.
+    """The current samples, and only as much of the past as the rules' selectors need.
 
     Attributes:
-        now_s: Time of the newest samples, by a clock that does not jump.
-        wall_s: The same moment by the wall clock, for ``time()``.
-        is_cut: Old points were given up, as there were more than `MOST_POINTS`.
+        now_s: Time of the newest samples, on a monotonic clock.
+        wall_s: The same moment on the wall clock, for ``time()``.
+        is_cut: Old points were dropped, because there were more than `MAX_POINTS`.
     """
 
     def __init__(self) -> None:
-        """Start empty."""
         self.now_s = self.wall_s = 0.0
         self.is_cut = False
         self._ranges: dict[str, list[Selector]] = {}
@@ -37,7 +36,7 @@ class History:
         self._past = defaultdict(dict)
 
     def serve(self, selectors: Iterable[Selector]) -> None:
-        """Hold what these selectors need from now on."""
+        """Retain the samples that these selectors need from now on."""
         self._ranges, self.is_cut = {}, False
         for selector in selectors:
             self._ranges.setdefault(selector.name, []).extend([selector] * bool(selector.range_s))
@@ -63,7 +62,7 @@ class History:
                     del times[: len(times) // 4], values[: len(values) // 4]
 
     def add(self, samples: Iterable[Sample]) -> None:
-        """Add samples to those of now, as recording rules do."""
+        """Add to the current samples, as recording rules do."""
         for name, labels, value in samples:
             ranges = self._ranges.get(name)
             if ranges is None:
@@ -78,7 +77,7 @@ class History:
                 series[1].append(value)
 
     def instant(self, selector: Selector) -> dict[Labels, float]:
-        """Return the values of now."""
+        """Return the current values."""
         series = self._current.get(selector.name, {})
         return {key: value for key, value in series.items() if _selects(selector, key)}
 

@@ -1,4 +1,4 @@
-"""From the text of an expression to its tree, by precedence climbing."""
+"""Parses a PromQL expression into a syntax tree, by precedence climbing."""
 
 from __future__ import annotations
 
@@ -295,7 +295,7 @@ def _pattern(text: str) -> re.Pattern[str]:
     if foreign := _NOT_RE2.search(text.replace("\\\\", "")):
         _unsupported(f"{foreign[0]} in a regular expression")
     try:
-        with warnings.catch_warnings(action="ignore"):  # of sets that may mean more one day
+        with warnings.catch_warnings(action="ignore"):  # FutureWarnings about nested sets
             return re.compile(text, re.ASCII | re.DOTALL)
     except (re.error, OverflowError, RecursionError, ValueError) as error:
         raise PromqlError(f"invalid regular expression {text!r}: {error}.") from None

@@ -1,4 +1,4 @@
-"""The tree of an expression."""
+"""The syntax tree of a PromQL expression."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class Selector:
     range_s: float = 0.0
 
     def matches(self, labels: Mapping[str, str]) -> bool:
-        """Tell whether a series of its name is selected."""
+        """Return whether a series with its name and these labels is selected."""
         return all(
             (m.pattern.fullmatch(labels.get(m.label, "")) is None) == m.is_negated
             for m in self.matchers

@@ -1,4 +1,4 @@
-"""Alerts, their rules, and silences."""
+"""REST routes for alerts, their rules, and silences."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class AcknowledgeHandler(VGDHandler):
 
     @allowed("deployments:change")
     async def post(self, id: str) -> None:
-        """Note that the user sees to an alert."""
+        """Acknowledge an alert."""
         platform = await self.platform()
         self.answer(await platform[Alerts].acknowledge(id, by=self.user))
 
@@ -48,7 +48,7 @@ class RulesHandler(VGDHandler):
 
 
 class SilenceBody(Body):
-    """Which alerts nobody is told of, and for how long."""
+    """The labels of the alerts to mute, and the duration."""
 
     matchers: dict[_Text, _Text] = Field(min_length=1, max_length=20)
     duration_s: Seconds = Field(default=3600.0, gt=0, le=LONGEST_SILENCE_S)

@@ -1,4 +1,4 @@
-"""The metrics of all deployments and workers, for Prometheus."""
+"""The ``/metrics`` endpoints, from which Prometheus scrapes all deployments and workers."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class MetricsHandler(VGDHandler):
 
 
 class ServerMetricsHandler(JupyterHandler):  # type: ignore[misc]  # jupyter_server has no types here
-    """In place of Jupyter's own ``/metrics``, under its rules: its figures, and then ours.
+    """Replaces Jupyter's ``/metrics``, with the same access rules, and adds our metrics.
 
     Of several servers only the one that holds the deployments adds them, so none is scraped twice.
     """

@@ -1,4 +1,4 @@
-"""What the Operations panel and ``vgd top`` draw: the health of all flows, and time series."""
+"""REST routes for the Operations panel and ``vgd top``: flow health and time series."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from vgd_kernel.features.monitoring.series.store import STEPS_S, SeriesStore
 from vgd_kernel.features.tables.nodes._page.plotly_script import plotly_script
 
 LATEST_S = 1e11
-"""No time of a query is later: the year 5138."""
+"""The latest time in a query: the year 5138."""
 MOST_POINTS = 2000
-"""Of one series in an answer; a longer stretch gets a coarser step."""
+"""Limit per series in a response; a longer range gets a coarser step."""
 MOST_NAMES, MOST_FLOWS, MOST_SERIES = 20, 50, 500
 
 
@@ -31,7 +31,7 @@ class OperationsHandler(VGDHandler):
 
     @allowed("deployments:read")
     async def get(self) -> None:
-        """Return the health and the figures of every flow, now or at the time ``at``."""
+        """Return the health and metrics of every flow, now or at the time ``at``."""
         at_s = self.query_number("at", 0, most=LATEST_S)
         platform = await self.platform()
         if at_s:
@@ -48,7 +48,7 @@ class SeriesHandler(VGDHandler):
 
     @allowed("deployments:read")
     async def get(self) -> None:
-        """Return recorded series, and without a name the names that there are."""
+        """Return recorded series, or without a name, the available names."""
         names, flows, workers = map(self.get_query_arguments, ("name", "flow", "worker"))
         statistic = self.get_query_argument("statistic", "mean")
         end_s = self.query_number("end", time.time(), most=LATEST_S)

@@ -1,1 +1,1 @@
-"""Time series of the platform: kept in SQLite, and handed on to InfluxDB or VictoriaMetrics."""
+"""The platform's time series: stored in SQLite, and exported to InfluxDB or VictoriaMetrics."""

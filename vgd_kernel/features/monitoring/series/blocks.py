@@ -1,4 +1,4 @@
-"""A block: a stretch of one series as one compressed value, and its downsampling; no I/O.
+"""Compresses and downsamples blocks, each of which holds a time range of one series. No I/O.
 
 A row for each sample costs SQLite 39 % of a core at 100,000 samples a second, a row for five
 minutes of a series 6 %.
@@ -38,7 +38,7 @@ class Block:
 
     @classmethod
     def of_samples(cls, times: Sequence[float], values: Sequence[float]) -> Block:
-        """Return a block of samples, each of which is its own least and greatest value."""
+        """Return a block of samples, each of which is its own minimum and maximum."""
         return cls(times, values, values, values)
 
     def column(self, statistic: Statistic) -> Sequence[float]:
@@ -46,7 +46,7 @@ class Block:
         return {"mean": self.means, "min": self.lows, "max": self.highs}[statistic]
 
     def between(self, start_s: float, end_s: float) -> Block:
-        """Return the part from a time on and before another."""
+        """Return the part in ``[start_s, end_s)``."""
         part = slice(bisect_left(self.times, start_s), bisect_left(self.times, end_s))
         counts = None if self.counts is None else self.counts[part]
         return Block(self.times[part], self.means[part], self.lows[part], self.highs[part], counts)

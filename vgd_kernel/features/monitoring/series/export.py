@@ -23,7 +23,7 @@ from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 LINES = 5000
-"""In one request, as InfluxDB's documentation advises."""
+"""Lines per request, as InfluxDB's documentation advises."""
 
 logger = logging.getLogger(__name__)
 
@@ -42,10 +42,14 @@ def lines_of(snapshot: Snapshot) -> list[str]:
 
 
 class Export:
-    """Sends what is in an outbox, oldest first.
+    """Exports metrics to InfluxDB or VictoriaMetrics, through an outbox that bridges outages.
+
+    ``vgd_flow_errors_total`` becomes the field ``errors_total`` of the measurement ``vgd_flow``.
+    VictoriaMetrics joins the two again, so rules and dashboards for Prometheus work there
+    unchanged.
 
     Attributes:
-        problem: Why the last request failed, for a person; empty when it did not.
+        problem: Why the last request failed; empty if it did not.
         lost: Requests that were rejected, or dropped from a full outbox.
     """
 
@@ -57,7 +61,7 @@ class Export:
         size_bytes: int,
         on_problem: Callable[[str], None],
     ) -> None:
-        """Take the parts; ``on_problem`` hears of each new `problem`, also of an empty one."""
+        """Set up the export; ``on_problem`` is called when `problem` changes or clears."""
         self.problem = ""
         self.lost = 0
         self._server, self._outbox, self._session = server, outbox, session
@@ -87,10 +91,10 @@ class Export:
         return self._outbox.trim(self._size_bytes)
 
     async def run(self) -> None:
-        """Send until cancelled; while the database is away, try once for each new snapshot."""
+        """Send until canceled; while the database is down, retry once for each new snapshot."""
         while True:
             self._has_more.clear()
-            with contextlib.suppress(PlatformError):  # the disk is full: `take` tells of that
+            with contextlib.suppress(PlatformError):  # the disk is full, which `take` reports
                 await self.send()
             await self._has_more.wait()
 
@@ -120,6 +124,6 @@ class Export:
             self._on_problem(problem)
 
     async def close(self) -> None:
-        """Close connection and outbox; what waits is sent after the next start."""
+        """Close the connection and the outbox; the rest is sent after the next start."""
         await self._session.close()
         await asyncio.to_thread(self._outbox.close)

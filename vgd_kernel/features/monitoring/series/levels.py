@@ -1,7 +1,7 @@
-"""What is recorded of a snapshot: levels, whose means stay true when they are downsampled.
+"""Converts a snapshot to the gauges that are recorded, whose means survive downsampling.
 
-Counters become rates, and buckets the percentiles of each interval. Copies and revisions of a flow
-are taken together, and the flow ``""`` stands for all flows.
+Counters become rates, and buckets the percentiles of each interval. Replicas and revisions of a
+flow are combined, and the flow ``""`` stands for all flows.
 """
 
 from __future__ import annotations

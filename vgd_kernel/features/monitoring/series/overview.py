@@ -1,10 +1,10 @@
-"""The health of every flow at a glance, now or at a moment of the past; pure but for the store.
+"""The health overview of all flows, now or at a past time. Pure, except for reading the store.
 
-A flow is *failing* when it does not run or a twentieth of its messages fail, and *degraded* when
-anything else speaks against it. Its ``reason`` is the weightiest sentence that is known.
+A flow is *failing* when it does not run or 5 % of its messages fail, and *degraded* when it has any
+other problem. Its ``reason`` describes the most serious one.
 
-That ``health`` is for programs, sorting and colors. People read the ``label``: the state of the
-deployment's condition, as in ``vgd ps``, to which the health only adds how a running flow does.
+``health`` is for programs, sorting and colors. Users see the ``label``: the state of the
+deployment's condition, as in ``vgd ps``, refined by the health for a running flow.
 """
 
 from __future__ import annotations
@@ -58,9 +58,9 @@ def overview_now(
 
 
 def overview_at(store: SeriesStore, time_s: float, *, within_s: float) -> Json:
-    """Return the overview of what was last recorded before a moment, within so many seconds.
+    """Return the overview from the last samples within ``within_s`` before a time.
 
-    Where only coarser values are left, these are taken.
+    Coarser values are used where only those remain.
     """
     flows: dict[str, dict[str, float]] = defaultdict(dict)
     for span_s in (within_s, 60.0, 900.0):
@@ -140,7 +140,7 @@ def _by_outbox(snapshot: Snapshot, flow: str) -> list[Verdict]:
 
 
 def _by_services(deployment: Mapping[str, Any]) -> list[Verdict]:
-    """Return what fitness functions, healing and a rollout say."""
+    """Return the verdicts of fitness functions, healing and a rollout."""
     fitness, healing, rollout = (
         deployment.get(key) or {} for key in ("health", "healing", "rollout")
     )

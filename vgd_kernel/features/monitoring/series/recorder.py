@@ -1,4 +1,4 @@
-"""The recorder: every snapshot of the collector goes into the store, and to the export."""
+"""Records every snapshot in the time series store, and exports it to an external database."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ logger = logging.getLogger(__name__)
 
 
 class Recorder:
-    """Owns the files of time series in a folder. All calls on one loop.
+    """Owns the time series files in a folder. Use it on one event loop.
 
     Attributes:
         store: What was recorded.
@@ -68,7 +68,7 @@ class Recorder:
             self._alerts.resolve(_ALERT)
 
     def start(self) -> None:
-        """Send what waits, and what comes."""
+        """Start the export, if there is one."""
         if self.export is not None:
             self._tasks.spawn(self.export.run())
 
@@ -89,7 +89,7 @@ class Recorder:
         return list(filter(None, (self._problem, self.export.problem if self.export else "")))
 
     async def close(self) -> None:
-        """Write what is open, and close the files."""
+        """Flush the open blocks, and close the files."""
         await self._tasks.close()
         if self.export is not None:
             await self.export.close()
@@ -100,7 +100,7 @@ class Recorder:
 
 
 def _open_store(path: Path, retention: Retention) -> SeriesStore:
-    """Open the file; a damaged one is set aside, for it is no reason to run no flows."""
+    """Open the store. A damaged file is renamed, because it must not stop flows from running."""
     try:
         return SeriesStore(path, retention)
     except PlatformError as error:

@@ -1,9 +1,9 @@
-"""Time series in an SQLite file of their own, coarser as they age.
+"""Stores time series in a separate SQLite file, and downsamples them as they age.
 
-Samples gather in memory, in an open block for each series, which is written once a minute: a crash
-costs that minute. When an hour is over, its blocks are *rolled up* into buckets of a minute; when a
-day is over, those into buckets of a quarter of an hour. A reader takes the coarsest tier that its
-step allows, and from the finer ones what is not rolled up yet.
+Samples collect in memory, in an open block for each series, which is written once a minute, so a
+crash loses that minute. After each hour, its blocks are *rolled up* into one-minute buckets; after
+each day, those into 15-minute buckets. A reader uses the coarsest tier that its step allows, and
+the finer ones for anything that is not rolled up yet.
 
 The clock may jump. Blocks may overlap, so a jump back loses nothing. Age is counted in *recorded*
 time, to which a gap adds five minutes at most, so a jump ahead (or a laptop that slept for a month)
@@ -32,7 +32,7 @@ DAY_S = 86_400.0
 STEPS_S = (0.0, 60.0, 900.0)
 """Width of a bucket in each tier; the first holds the samples themselves."""
 SPANS_S = (300.0, 3600.0, DAY_S)
-"""The stretch of time that a block of each tier holds."""
+"""The time range of a block in each tier."""
 FLUSH_S = 60.0
 
 _MIGRATIONS = (
@@ -68,7 +68,7 @@ def series_key(name: str, /, **labels: str) -> Key:
 
 @dataclass(frozen=True, slots=True)
 class Series:
-    """What was read of one series: times in seconds since 1970, oldest first, and their values."""
+    """The points of one series: times in seconds since 1970, oldest first, and their values."""
 
     name: str
     labels: dict[str, str]
@@ -78,11 +78,11 @@ class Series:
 
 @dataclass(frozen=True, slots=True)
 class Retention:
-    """How much is kept.
+    """Retention limits for the time series.
 
     Attributes:
-        tiers_s: Recorded time for which samples, minutes and quarters of an hour are kept.
-        size_bytes: When the file holds more, the oldest blocks of the largest tier go.
+        tiers_s: Recorded time for which samples, minutes and 15-minute buckets are retained.
+        size_bytes: Above this file size, the oldest blocks of the largest tier are deleted.
     """
 
     tiers_s: tuple[float, float, float] = (DAY_S, 30 * DAY_S, 400 * DAY_S)
@@ -226,7 +226,7 @@ class SeriesStore:
                 self._load_series()
 
     def _shed(self) -> bool:
-        """Delete the oldest tenth of the tier that takes most room; False when there is none."""
+        """Delete the oldest tenth of the largest tier; return False if there is none."""
         tiers = self._database.read(
             "SELECT sum(length(data)), tier, count(*) FROM block GROUP BY tier"
         )
@@ -242,7 +242,7 @@ class SeriesStore:
         return True
 
     def size_bytes(self) -> int:
-        """Return the room that is in use in the file."""
+        """Return the bytes in use in the file."""
         pages, free, size = (
             self._database.read(f"PRAGMA {name}")[0][0]
             for name in ("page_count", "freelist_count", "page_size")
@@ -320,7 +320,7 @@ class SeriesStore:
         return blocks
 
     def close(self) -> None:
-        """Write what is open, and close the file."""
+        """Flush the open blocks, and close the file."""
         with self._lock:
             try:
                 if self._open:
