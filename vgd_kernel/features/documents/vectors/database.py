@@ -158,8 +158,8 @@ def _keep_copy(path: Path) -> str:
 
 # The full-text index of a store, and its migration from the earlier index of whole clauses.
 #
-# Triggers index each chunk as it is, so any SQLite client can write. `update_word_index` then reindexes the
-# chunks whose terms differ from their text (see `terms`), and keeps those terms in
+# Triggers index each chunk as it is, so any SQLite client can write. `update_word_index` then
+# reindexes the chunks whose terms differ from their text (see `terms`), and keeps those terms in
 # ``vgd_segments``, because FTS5 needs them to delete the row. Earlier versions can still read and
 # write the file.
 
