@@ -3,12 +3,12 @@
 One session implements transactions and limits for all three drivers. A driver's library is imported
 only when a database needs it.
 
-- `model`: databases as the node sees them, and which of them a sandbox policy allows.
-- `service`: opens a database, on its own thread (`threaded`) or in a confined worker (`confined`).
+- `model`: database settings and protocols, and which databases a sandbox policy allows.
+- `service`: opens a database, on its own thread (`threaded`) or in a sandbox (`confined`).
 - `session`: transactions and limits. `sqlite`, `duck`, `remote`: the drivers.
-- `statements`: splits SQL and binds placeholders. `results`: converts rows for messages.
-- `incoming`: the tables of a message. `frames`: DataFrames. `duck_bulk`: bulk inserts for DuckDB.
-- `usage`: which columns a statement sums, or uses as numbers. `zones`: local days in SQLite.
+- `statements`: splits SQL, binds placeholders and analyzes column usage.
+- `incoming`: the tables of a message. `results`: converts result rows for messages.
+- `duck_bulk`: bulk inserts for DuckDB. `zones`, `time_order`: time zones and time comparison.
 - `functions`: the SQL functions ``embed``, ``similar`` and ``complete``, which call models.
 """
 

@@ -1,4 +1,4 @@
-"""The DuckDB driver, with bulk inserts and the SQL functions that call models.
+"""The DuckDB driver, with the SQL functions that call models.
 
 A process's connections to one file share an instance, including its settings and functions. They
 must therefore all open it the same way, and each reaches its functions through temporary macros.
