@@ -43,7 +43,7 @@ def test_a_collector_that_nobody_spares_is_left_alone(spared):
 
 def test_what_is_there_is_looked_at_no_more_until_as_much_was_replaced_often_enough(spared):
     gone: list[str] = []
-    spared.spare()
+    spared.freeze()
     Cycle(gone)
     for _ in range(SWEEP_EACH):
         spared.freeze_deployed(10, 10)

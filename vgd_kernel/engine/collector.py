@@ -77,11 +77,11 @@ class GcController:
         ``waiting`` returns the number of queued messages.
         """
         self._waiting = waiting
-        self.spare()
+        self.freeze()
         trim_memory()
         self._tick()
 
-    def spare(self) -> None:
+    def freeze(self) -> None:
         """Exclude existing objects from collection; call this after the flows have started."""
         self._is_frozen = True
         gc.freeze()

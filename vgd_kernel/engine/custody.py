@@ -155,7 +155,7 @@ class Custody:
         self._after_handled(partial(self._pass, (ticket,)), send)
 
     def is_repeat(self, id: str) -> bool:
-        """Tell whether a message id was delivered recently, and remember it."""
+        """Return whether a message id was delivered recently, and remember it."""
         if id in self.ids or self._has_stopped:
             return True
         self.ids[id] = None
@@ -308,7 +308,7 @@ class Custody:
         return f"/{id(msg)}" if is_own else ""
 
     def was_held(self, msg: Message) -> bool:
-        """Tell whether the latest `hold` was made while this message was handled."""
+        """Return whether the latest `hold` was made while this message was handled."""
         return msg is self._last_held
 
     def watch(self, node: str, backlog: Callable[[], Collection[Message]]) -> None:
@@ -316,11 +316,11 @@ class Custody:
         self._backlogs[node] = backlog
 
     def is_stopping(self, node: str) -> bool:
-        """Tell whether a node is being stopped."""
+        """Return whether a node is being stopped."""
         return self._has_stopped or node in self._stopping
 
     def is_removed(self, node: str) -> bool:
-        """Tell whether a deploy is stopping a node that the new revision does not have."""
+        """Return whether a deploy is stopping a node that the new revision does not have."""
         return node in self._removed
 
     def after_restart(self, call: Callable[[], None]) -> None:
@@ -479,5 +479,5 @@ def _id_of(msg: Mapping[str, Any]) -> str:
 
 
 def _is_request(msg: Message) -> bool:
-    """Tell whether a message has an open HTTP request, which ends with the process."""
+    """Return whether a message has an open HTTP request, which ends with the process."""
     return isinstance(msg.get("res"), HttpResponse)

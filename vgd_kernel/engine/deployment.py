@@ -224,6 +224,6 @@ def _apply_plan(world: World, change: Change, scheduler: Scheduler) -> list[str]
 
 
 def _is_rewired(id: str, before: Plan, plan: Plan) -> bool:
-    """Tell whether the outputs of a node lead elsewhere than before."""
+    """Return whether the outputs of a node lead elsewhere than before."""
     old, new = before.nodes.get(id), plan.nodes.get(id)
     return old is None or new is None or old.wires != new.wires or old.dead_ends != new.dead_ends

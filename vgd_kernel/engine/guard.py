@@ -216,7 +216,7 @@ def _is_hidden(path: Path, root: Path) -> bool:
 
 
 def _is_host(name: str) -> bool:
-    """Tell whether the resolver reads a name as the policy does."""
+    """Return whether the resolver reads a name as the policy does."""
     if ":" not in name:
         return re.fullmatch(r"[A-Za-z0-9_.-]{1,253}", name) is not None
     try:

@@ -36,7 +36,7 @@ class HeldLog:
         self._head: bytes | None = None
 
     def __bool__(self) -> bool:
-        """Tell whether anything is stored."""
+        """Return whether anything is stored."""
         return bool(self._rows or self._stale or self._head)
 
     def invalidate(self, keys: Iterable[str]) -> None:

@@ -41,7 +41,7 @@ class Hooks:
         return bool(self._added)
 
     def read_payloads(self) -> bool:
-        """Tell whether there is a hook without a true attribute ``takes_deferred``."""
+        """Return whether there is a hook without a true attribute ``takes_deferred``."""
         hooks = (added.call for each in self._added.values() for added in each)
         return not all(getattr(hook, "takes_deferred", False) for hook in hooks)
 
@@ -84,7 +84,7 @@ class Hooks:
             self._changed()
 
     def has(self, name: str) -> bool:
-        """Tell whether there is a hook under ``NAME`` or ``NAME.LABEL``."""
+        """Return whether there is a hook under ``NAME`` or ``NAME.LABEL``."""
         kind, _, label = name.partition(".")
         return any(label in ("", added.label) for added in self._added.get(kind, ()))
 

@@ -83,7 +83,7 @@ class Links:
 
 
 def catches_may_return(plan: Plan) -> bool:
-    """Tell whether wires lead from a catch node to a link out node in return mode."""
+    """Return whether wires lead from a catch node to a link out node in return mode."""
     ahead = [id for id, node in plan.nodes.items() if node.type == "catch"]
     reached = set(ahead)
     while ahead:

@@ -136,6 +136,6 @@ def _value(store: NamedStore, scope: ScopeId, key: Any) -> Any:
 
 
 def _is_shared(store: NamedStore) -> bool:
-    """Tell whether others see or write a store, so that Node.js returns each value at once."""
+    """Return whether others see or write a store, so that Node.js returns each value at once."""
     is_watched = store.backend is not None and store.backend.refresh is not None
     return is_watched or isinstance(store, CommittedStore)

@@ -145,7 +145,7 @@ class NodeContext(CooperationMixin):
 
     @property
     def completion_heard(self) -> bool:
-        """Tell whether a complete node listens to this node, or a hook to all."""
+        """Return whether a complete node listens to this node, or a hook to all."""
         reports = self._world.reports
         return reports.completed is not None or self.id in reports.routing.completes
 
@@ -168,7 +168,7 @@ class NodeContext(CooperationMixin):
 
     @property
     def failures_are_read(self) -> bool:
-        """Tell whether the run has catch nodes or a dead-letter queue."""
+        """Return whether the run has catch nodes or a dead-letter queue."""
         return self._world.reports.routing.has_catches or self._world.custody.is_available
 
     @property
@@ -214,7 +214,7 @@ class NodeContext(CooperationMixin):
 
     @property
     def order_is_seen(self) -> bool:
-        """Tell whether others could notice that this node handles a message early."""
+        """Return whether others could notice that this node handles a message early."""
         return self.id not in self._world.order.free
 
     def source_id(self) -> str:

@@ -197,13 +197,13 @@ class Readiness:
 
 
 def is_source(node: RunningNode) -> bool:
-    """Tell whether a node brings messages into its flow."""
+    """Return whether a node brings messages into its flow."""
     config = node.plan.config
     return config is not None and bool(node.plan.wires) and config.is_source()
 
 
 def _only_sends(node: RunningNode) -> bool:
-    """Tell whether a node has no input, so that its status and errors are about itself."""
+    """Return whether a node has no input, so that its status and errors are about itself."""
     config = node.plan.config
     if config is None or config.spec.inputs or config.spec.hears:
         return False

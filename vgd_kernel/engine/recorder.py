@@ -103,7 +103,7 @@ class Recorder:
 
 
 def is_source(node: RunningNode | None) -> bool:
-    """Tell whether a node brings messages in from outside."""
+    """Return whether a node brings messages in from outside."""
     config = node.plan.config if node is not None else None
     if node is None or config is None or node.type == LINK_IN:
         return False

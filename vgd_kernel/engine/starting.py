@@ -319,7 +319,7 @@ class Starter:
         self.hosts.watching_changed()
 
     def _matches_ids(self) -> bool:
-        """Tell whether a node of the run recognizes the branches of a message by its id."""
+        """Return whether a node of the run recognizes the branches of a message by its id."""
         plan = self._world.plan
         if self._matching[0] is not plan:
             configs = (node.config for node in plan.nodes.values())

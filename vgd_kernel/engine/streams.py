@@ -80,7 +80,7 @@ class MessageStream:
         return entries
 
     def _look_ahead(self) -> bool:
-        """Tell whether anything follows, so that an observer knows the last batch."""
+        """Return whether anything follows, so that an observer knows the last batch."""
         try:
             self._ahead = list(islice(self._msgs, 1))
         except Exception as error:  # noqa: BLE001 - it is raised when its turn comes

@@ -34,7 +34,7 @@ def ignore(item: Any) -> None:
 
 
 def is_asynchronous(receive: Callable[[Message], Any]) -> bool:
-    """Tell whether a handler (a function, or an object that is called) is ``async def``."""
+    """Return whether a handler (a function, or an object that is called) is ``async def``."""
     function = getattr(receive, "__func__", receive)
     if function.__class__ is FunctionType:
         return bool(function.__code__.co_flags & inspect.CO_COROUTINE)

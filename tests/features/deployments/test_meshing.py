@@ -43,7 +43,7 @@ async def test_a_worker_without_an_address_follows_whichever_server_leads(tmp_pa
                         ]
                 cards.clear()
             other = await make("other", via=worker.mesh, mesh_pace="wan")
-            await until(lambda: worker.mesh.id in other.roster.rumours and other.members())
+            await until(lambda: worker.mesh.id in other.roster.rumors and other.members())
             with pytest.raises(PeerError, match="does not have the required role server"):
                 await other.request("edge", "card")
         finally:

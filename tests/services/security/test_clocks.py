@@ -27,13 +27,13 @@ async def test_a_clock_that_is_behind_is_named_once(tmp_path, monkeypatch, caplo
     for role in ("worker", "server"):
         (tomorrow if role == issued_later else today).issue(role, role, tmp_path / role)
     monkeypatch.setattr(membership, "RETRY_S", 0.01)
-    attempts, welcome = [], Membership._welcome
+    attempts, welcome = [], Membership._is_trusted
 
     async def counted(self, security):
         attempts.append(await welcome(self, security))
         return attempts[-1]
 
-    monkeypatch.setattr(Membership, "_welcome", counted)
+    monkeypatch.setattr(Membership, "_is_trusted", counted)
     async with import_distributed().Scheduler(
         host="127.0.0.1",
         protocol="tls",

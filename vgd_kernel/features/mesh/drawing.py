@@ -23,7 +23,7 @@ STATES = ("up", "relayed", "down")
 
 
 class Neighbour(msgspec.Struct):
-    """What a member has measured of another; see `Scout.measurements`."""
+    """What a member has measured of another; see `Discovery.measurements`."""
 
     name: str
     role: str

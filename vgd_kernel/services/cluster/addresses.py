@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def overlap(first: str, second: str) -> bool:
-    """Tell whether listeners on two hosts may compete for a port."""
+    """Return whether listeners on two hosts may compete for a port."""
     try:
         one, other = ipaddress.ip_address(first), ipaddress.ip_address(second)
     except ValueError:

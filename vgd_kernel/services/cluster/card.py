@@ -109,11 +109,11 @@ class WorkerCard:
         return {"": "direct", "standard": "dial-out"}.get(self.uplink, self.uplink)
 
     def can(self, capability: str) -> bool:
-        """Tell whether the worker has one of `CAPABILITIES`."""
+        """Return whether the worker has one of `CAPABILITIES`."""
         return capability in self.capabilities
 
     def matches(self, labels: Mapping[str, str]) -> bool:
-        """Tell whether the worker has all of these labels; a reserved one requires some."""
+        """Return whether the worker has all of these labels; a reserved one requires some."""
         if self.reserved and not labels:
             return False
         return all(self.labels.get(key) == value for key, value in labels.items())

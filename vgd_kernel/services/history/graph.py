@@ -82,11 +82,11 @@ class Graph:
         return self._configs[id]
 
     def knows_senders(self, id: str) -> bool:
-        """Tell whether a node needs to know the sender of each message."""
+        """Return whether a node needs to know the sender of each message."""
         return bool(getattr(self.kind(id), "knows_senders", False))
 
     def combines(self, id: str) -> bool:
-        """Tell whether a node waits for several messages to make one result."""
+        """Return whether a node waits for several messages to make one result."""
         kind = self.kind(id)
         if kind is None:
             return False
@@ -97,18 +97,18 @@ class Graph:
         return (kind.spec.step or self.knows_senders(id)) and len(self.incoming[id]) > 1
 
     def sends_once(self, id: str) -> bool:
-        """Tell whether a node is a table node, which is done with a message when it has sent."""
+        """Return whether a node is a table node, which is done with a message when it has sent."""
         kind = self.kind(id)
         if kind is None or not kind.__module__.startswith(BUILTIN_MODULES):
             return False
         return kind.spec.category == "data" and "stream" not in kind.spec.roles
 
     def affects_results(self, id: str) -> bool:
-        """Tell whether a node is wired to another and does more than show messages."""
+        """Return whether a node is wired to another and does more than show messages."""
         return bool(self.incoming[id] or self._outgoing[id]) and self.nodes[id]["type"] != "debug"
 
     def fires_alone(self, id: str) -> bool:
-        """Tell whether a node may send without a message or a press; True if that is unknown."""
+        """Return whether a node may send without a message or a press; True if that is unknown."""
         kind, config, entry = self.kind(id), self.config(id), self.nodes[id]
         if self.incoming[id] or entry["type"].startswith(SUBFLOW_PREFIX) or not entry.get("wires"):
             return False
@@ -119,7 +119,7 @@ class Graph:
         return config is None or config.fires_on() != "input" or bool(entry.get("initialize"))
 
     def is_pure(self, id: str) -> bool:
-        """Tell whether a node only computes its output from its input."""
+        """Return whether a node only computes its output from its input."""
         kind = self.kind(id)
         if kind is None:
             return str(self.nodes[id]["type"]).startswith(SUBFLOW_PREFIX)
@@ -129,7 +129,7 @@ class Graph:
         return is_builtin and spec.reaches == "nothing" and not runs_code
 
     def is_repeatable(self, id: str) -> bool:
-        """Tell whether a node can run twice without harm: it is pure, or says so."""
+        """Return whether a node can run twice without harm: it is pure, or says so."""
         return self.is_pure(id) or bool(getattr(self.kind(id), "is_repeatable", False))
 
     def file_stamps(self, id: str, folder: Path) -> dict[str, list[int]]:

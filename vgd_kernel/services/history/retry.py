@@ -161,12 +161,12 @@ class Retry:
                     )
 
     def _has_run(self, id: str) -> bool:
-        """Tell whether a node has passed its messages on, if only as a step of a query."""
+        """Return whether a node has passed its messages on, if only as a step of a query."""
         state = self._stored.nodes.get(id, {}).get("state")
         return state in ("succeeded", "reused") or (state == "not run" and self._was_deferred(id))
 
     def _has_finished(self, id: str) -> bool:
-        """Tell whether a node has done its work, rather than waited for a failed branch."""
+        """Return whether a node has done its work, rather than waited for a failed branch."""
         if not self._has_run(id):
             return False
         is_waiting = self._old.combines(id) and not any(self._stored.nodes[id]["sent"])
@@ -208,7 +208,7 @@ class Retry:
         return self._queries(changes, later) | changes
 
     def _was_deferred(self, id: str) -> bool:
-        """Tell whether all that a node sent were tables that were not computed yet."""
+        """Return whether all that a node sent were tables that were not computed yet."""
         outputs = self._stored.nodes.get(id, {}).get("outputs", ())
         return {each["omitted"] for side in outputs for each in side["messages"]} == {NOT_STORED}
 
@@ -249,7 +249,7 @@ class Retry:
             )
 
     def _restarts_whole(self, id: str) -> bool:
-        """Tell whether a failed node has finished none of its messages, so it gets them all."""
+        """Return whether a failed node has finished none of its messages, so it gets them all."""
         node = self._stored.nodes[id]
         if any(node["sent"]) and not self._was_deferred(id):
             return False
@@ -261,7 +261,7 @@ class Retry:
         return bool(has_all_failed or is_single or self._old.combines(id))
 
     def _was_waiting(self, plan: RetryPlan, id: str) -> bool:
-        """Tell whether a later node needs the messages that it had received once more."""
+        """Return whether a later node needs the messages that it had received once more."""
         node = self._stored.nodes.get(id)
         if not self._new.combines(id):
             return False

@@ -62,8 +62,8 @@ def choice_questions(
                 offered = await ask(field, known.__getitem__)
         except TimeoutError:
             raise FlowError(
-                f"The list did not load within {CHOICES_TIMEOUT_S:g} s. Check the service's address, or "
-                "type the value."
+                f"The list did not load within {CHOICES_TIMEOUT_S:g} s. Check the service's "
+                "address, or type the value."
             ) from None
         return [str(choice) for choice in islice(offered, MAX_CHOICES)]
 

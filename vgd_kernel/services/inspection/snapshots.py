@@ -156,7 +156,7 @@ def _head(value: Any, items: int, depth: int = 0) -> Any:
 
 
 def _is_data(value: Any) -> bool:
-    """Tell whether a value is an array, a container or a figure: worth copying at any size."""
+    """Return whether a value is an array, a container or a figure: worth copying at any size."""
     if isinstance(value, (bytearray, set, dict, list)):
         return True
     is_data = hasattr(value, "nbytes") or hasattr(value, "to_plotly_json")
@@ -164,13 +164,13 @@ def _is_data(value: Any) -> bool:
 
 
 def _has_state(value: Any) -> bool:
-    """Tell whether an object that was not copied has attributes that can change."""
+    """Return whether an object that was not copied has attributes that can change."""
     is_constant = isinstance(value, (type, FunctionType, ModuleType)) or hasattr(value, "_value_")
     return not is_constant and bool(getattr(value, "__dict__", None))
 
 
 def _is_small(value: Any) -> bool:
-    """Tell whether an object is small and has no destructor, which a copy would run too."""
+    """Return whether an object is small and has no destructor, which a copy would run too."""
     seen: set[int] = set()
     ahead, size = [value], 0
     while ahead:

@@ -49,7 +49,7 @@ T = TypeVar("T")
 
 
 def is_table(value: Any) -> bool:
-    """Tell whether a value is a DataFrame, a Series, an Arrow or Polars table, or a row list."""
+    """Return whether a value is a DataFrame, a Series, an Arrow or Polars table, or a row list."""
     if isinstance(value, list):
         ends = (*value[:20], *value[-20:])
         return bool(ends) and all(isinstance(row, dict) and row for row in ends)

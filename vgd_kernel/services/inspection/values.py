@@ -90,12 +90,12 @@ def _redact_buffers(data: Any) -> Any:
 
 
 def is_figure(value: Any) -> bool:
-    """Tell whether a value is a Plotly or Matplotlib figure."""
+    """Return whether a value is a Plotly or Matplotlib figure."""
     return hasattr(value, "to_plotly_json") or hasattr(value, "savefig") or _is_plotly_dict(value)
 
 
 def _is_plotly_dict(value: Any) -> bool:
-    """Tell whether a value is a figure as plain data, as *plot* sends it."""
+    """Return whether a value is a figure as plain data, as *plot* sends it."""
     return (
         isinstance(value, dict)
         and isinstance(value.get("layout"), dict)

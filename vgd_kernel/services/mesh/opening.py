@@ -21,7 +21,7 @@ logger = logging.getLogger(__name__)
 
 
 def is_wanted(settings: MeshSettings, host: str) -> bool:
-    """Tell whether a process that listens on a host joins the mesh, if it has an identity."""
+    """Return whether a process that listens on a host joins the mesh, if it has an identity."""
     if settings.mesh == "auto":
         return bool(settings.bootstrap) or not is_loopback(host)
     return settings.mesh == "on"

@@ -190,7 +190,7 @@ class Roster:
             and (id not in self.members or self.members[id].greeting.life != rumor.life)
         ]
 
-    def neighbours(self, now_s: float, partners: Iterable[str] = ()) -> list[Member]:
+    def neighbors(self, now_s: float, partners: Iterable[str] = ()) -> list[Member]:
         """Return the members to probe: the successors on the ring, servers and ``partners``."""
         members, partners = self.reachable(now_s), set(partners)
         start = bisect.bisect(members, self._own_id, key=lambda member: member.id)

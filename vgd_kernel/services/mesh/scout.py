@@ -89,7 +89,7 @@ class Discovery:
         """Return latency, loss and path to each neighbour, as JSON."""
         return [
             {"name": m.name, "role": m.role, "latency_s": m.latency_s, "loss": m.loss, "via": m.via}
-            for m in self._mesh.roster.neighbours(time.monotonic(), self.partners())
+            for m in self._mesh.roster.neighbors(time.monotonic(), self.partners())
             if m.probes
         ]
 
@@ -172,7 +172,7 @@ class Discovery:
         unwatched = [member.id for member in members if not self._shares_gossip(member)]
         if members and not mesh.greeting.gossip_port:
             self._begin(("list", ""), 0.0, partial(self._ask_around, random.choice(members)))  # noqa: S311 - no secret
-        for member in mesh.roster.neighbours(now_s, [*self.partners(), *unwatched]):
+        for member in mesh.roster.neighbors(now_s, [*self.partners(), *unwatched]):
             self._begin(("probe", member.id), 0.0, partial(self._probe, member))
         for member in members:
             if (caller := mesh.paths.standing(member.id)) is not None and caller.via:
