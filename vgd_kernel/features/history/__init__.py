@@ -1,13 +1,14 @@
-"""Run history: opens what each node did in a job's run, or with one message of a deployment.
+"""Run history: shows what each node did in a job's run, or with one message of a deployment.
 
-`vgd_kernel.services.history` records, reads and retries. This feature makes that available
-through the REST API, Python and the command line.
+`vgd_kernel.services.history` records, reads and retries. This feature makes that available through
+the REST API, Python and the command line.
 
 - `job_runs`: the histories in the folders of a job's runs, and retries.
-- `questions`: on a worker, records failed messages and a sample of the others. `messages`
-  fetches them from the workers, and `store` keeps them.
-- `views`: what can be asked of any stored run. `routes`, `client`, `notebook` and `cli` expose it.
-- `comparison`: what differs between two runs. `debugging`: the pins that reproduce a run.
+- `questions`: on a worker, records failed messages and a sample of the others. `messages` fetches
+  them from the workers, and `store` persists them.
+- `views`: the data of a stored run, and comparisons. `routes`, `client`, `notebook` and `cli`
+  expose it, and `rows` flattens it for tables.
+- `debugging`: the pins that reproduce a run.
 - `flow_checks`: reports an invalid ``vgd.history`` of a tab.
 """
 

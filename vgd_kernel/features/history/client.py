@@ -1,11 +1,11 @@
-"""The calls of a `Client` about run history."""
+"""Client methods for run history."""
 
 from __future__ import annotations
 
 from vgd_kernel.services.base_client import BaseClient, Json, url_path
 
 READING_S = 60.0
-"""Further time for an answer with a large table."""
+"""Extra timeout for a response with a large table."""
 
 
 class HistoryCalls(BaseClient):

@@ -1,4 +1,4 @@
-"""The pins that give the current flow the input of a stored run."""
+"""Computes the pins that give the current flow the input of a stored run, for debugging."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ class _Pins:
         self.samples: list[str] = []
 
     def brings_data(self, id: str) -> bool:
-        """Tell whether a node is a source, or reads from outside the flow."""
+        """Return whether a node is a source, or reads from outside the flow."""
         config = self.graph.config(id)
         if config is None or len(self.graph.downstream([id])) == 1:
             return False
@@ -106,7 +106,7 @@ class _Pins:
                 self._write(sender, outputs, is_sample=is_sample, allow_sample=True)
 
     def pin(self, id: str, *, allow_sample: bool = True) -> bool:
-        """Pin the stored output of a node; tell whether that was possible."""
+        """Pin the stored output of a node; return whether that was possible."""
         sides = self._node(id).get("outputs", ())
         outputs = [[msg for _, msg in self._stored.messages(side)] for side in sides]
         is_sample = not self._is_whole(id)

@@ -21,7 +21,7 @@ from vgd_kernel.services.history.values import HistoryError
 Json = dict[str, Any]
 
 CACHED_S = 120.0
-"""How long the run that was opened last stays in memory; a grid asks for it again and again."""
+"""How long the last opened run stays in memory; a data grid requests it repeatedly."""
 
 LATEST = "latest"
 """Stands for the last flow of a run that failed, or else for its last flow."""
@@ -31,7 +31,6 @@ class JobHistories:
     """The stored flows of all jobs' runs."""
 
     def __init__(self, schedule: Schedule, root: Path) -> None:
-        """Take the scheduler and the server's folder."""
         self._schedule, self._root = schedule, root
         self._cached: dict[tuple[Path, int], StoredRun] = {}
         self._expiry: asyncio.TimerHandle | None = None
@@ -146,7 +145,7 @@ class JobHistories:
         return retry
 
     async def _has_worked(self, retry: JobRun) -> bool:
-        """Tell whether a retry has delivered messages or will; one that was refused has not."""
+        """Return whether a retry has delivered messages or will; a refused one has not."""
         if retry.state not in ("failed", "cancelled"):
             return True
         entries = await asyncio.to_thread(self._summaries, retry)
@@ -206,7 +205,7 @@ def _latest(folders: dict[str, Path]) -> str:
 
 
 def _with_state(stored: StoredRun, run: JobRun) -> StoredRun:
-    """Call a flow that is still being recorded running, instead of interrupted or succeeded."""
+    """Mark a flow that is still being recorded as running, not interrupted or succeeded."""
     if run.state == "running" and not stored.index.get("is_final"):
         for each in (stored.index, *stored.nodes.values()):
             if each["state"] == "interrupted" or each is stored.index:

@@ -1,4 +1,4 @@
-"""The history of deployments: fetched from the replicas, joined by message, and stored."""
+"""The message history of deployments: fetches it from replicas, joins it, and stores it."""
 
 from __future__ import annotations
 
@@ -38,7 +38,6 @@ class MessageHistory:
     """The stored messages of all deployments."""
 
     def __init__(self, deployments: Deployments, table: MessageHistoryTable) -> None:
-        """Prepare; `start` begins to collect."""
         self._deployments, self._table = deployments, table
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._limits: dict[str, tuple[object, HistoryLimits]] = {}
@@ -52,7 +51,6 @@ class MessageHistory:
         )
 
     async def close(self) -> None:
-        """Stop collecting."""
         await cancel_and_wait(self._task)
 
     async def _collect_all(self) -> None:
@@ -147,7 +145,7 @@ class MessageHistory:
 
 
 def _newest(answers: list[list[Json]], count: int) -> list[list[Json]]:
-    """Drop the successful messages that the store would drop at once; a fleet sends hundreds."""
+    """Drop the successful messages that would expire immediately; a fleet sends hundreds."""
     parts = sorted((p for answer in answers for p in answer), key=lambda p: -p["index"]["started"])
     failed = {part["id"] for part in parts if part["index"]["state"] == "failed"}
     others = dict.fromkeys(part["id"] for part in parts if part["id"] not in failed)
@@ -174,7 +172,7 @@ def _address(msgid: str) -> str:
 
 
 def _joined(old: Json | None, part: Json) -> Json:
-    """Return the body for a message, with what one replica knows of it added."""
+    """Return a message's stored body with one replica's part added."""
     index = part["index"]
     if old is None or old["index"]["revision"] != index["revision"]:
         return {"index": index, "values": part["values"]}

@@ -1,4 +1,4 @@
-"""On a worker: records the way of each failed message, and of a sample of the others.
+"""Records, on a worker, the path of each failed message and of a sample of the others.
 
 A message may fail at any node, so all messages are copied while that is cheap. A flow that is
 busier than `BUDGET` allows runs without taps, and only the message at the failed node is recorded.
@@ -22,13 +22,13 @@ from vgd_kernel.services.inspection import Inspection
 Json = dict[str, Any]
 
 BUDGET = 2000
-"""The copies between two visits of the server, which take about 40 ms."""
+"""Maximum message copies between two polls by the server; they take about 40 ms."""
 
 PAUSE_S = 30.0
 """How long a flow that has spent its budget runs without taps."""
 
 MESSAGE_BYTES = 1_000_000
-"""The data that the record of one message keeps whole."""
+"""Limit on the complete data in the record of one message."""
 
 MAX_RECORDS, MAX_HELD_BYTES, MAX_ANSWER_BYTES = 300, 16_000_000, 4_000_000
 
@@ -38,7 +38,7 @@ FIRST_SAMPLES, SAMPLE_EVERY_S = 10, 60.0
 
 @dataclass(slots=True)
 class _Trace:
-    """The record of a message and of those that came of it."""
+    """The record of a message and of those derived from it."""
 
     id: str
     revision: int
@@ -56,7 +56,7 @@ class _Trace:
 
 
 class MessageTraces:
-    """The recent messages of one run. All calls on its loop."""
+    """The recent messages of one run. Use it on the run's event loop."""
 
     def __init__(self, run: Run, inspection: Inspection) -> None:
         """Begin to record, unless the flow has switched its history off."""
@@ -207,7 +207,7 @@ class MessageTraces:
 
 
 def attach(inspection: Inspection) -> None:
-    """Add ``history.take`` and ``history.find``, which the server asks of each replica."""
+    """Register ``history.take`` and ``history.find``, which the server sends to each replica."""
     traces: MessageTraces | None = None
 
     def prepare(run: Run) -> None:

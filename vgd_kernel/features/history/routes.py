@@ -1,4 +1,4 @@
-"""Run history: the stored flows of a job's run, and the stored messages of a deployment."""
+"""REST routes for the stored flows of a job's run and the stored messages of a deployment."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class _Viewing(VGDHandler):
         source: Callable[[], Awaitable[tuple[str, FlowDocument]]],
         other: Callable[[], Awaitable[StoredRun]],
     ) -> None:
-        """Answer with a view of a run, given what finds its current flow and the other run."""
+        """Respond with a view; ``source`` loads the current flow, and ``other`` a second run."""
         node = self.get_query_argument("node", "")
         match view:
             case "data":
@@ -160,7 +160,7 @@ class MessageEntryHandler(_Viewing):
     async def get(self, name: str, entry: str) -> None:
         """Return the flow with what each node did with one message."""
         stored = await (await self.platform())[MessageHistory].open(name, entry)
-        # whoever may view a deployment sees its revisions
+        # a user who may view a deployment sees its revisions
         described = views.describe(stored, may_read_flows=True)
         may_read = await has_permission(self, "flows:read")
         path = (await self.deployed_source(name, stored))[0] if may_read else ""

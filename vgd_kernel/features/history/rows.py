@@ -1,4 +1,4 @@
-"""The answers of the history routes as flat rows, for tables in Python and on the command line."""
+"""Flattens history responses into rows, for tables in Python and on the command line."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ Json = dict[str, Any]
 
 
 def node_row(node: Mapping[str, Any]) -> Json:
-    """Return the facts of a node."""
+    """Return the row for a node."""
     errors = [error["text"] for error in node["errors"] if not error["is_caught"]]
     return {
         **{key: node[key] for key in ("name", "type", "state", "received")},

@@ -1,4 +1,4 @@
-"""Run history in a server."""
+"""Sets up run history in a server."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The stored messages of deployments, as rows."""
+"""The table of recorded messages of deployments."""
 
 from __future__ import annotations
 
@@ -14,10 +14,9 @@ Json = dict[str, Any]
 
 
 class MessageHistoryTable:
-    """Reads and writes them; every method is one transaction."""
+    """Reads and writes recorded messages; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def summaries(self, deployment: str) -> list[Json]:

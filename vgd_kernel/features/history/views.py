@@ -1,4 +1,4 @@
-"""What can be asked of a stored run, whether it is of a job or of a deployment."""
+"""Views of a stored run or message: its flow, a node's data, and a comparison with another."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def describe(stored: StoredRun, *, may_read_flows: bool) -> Json:
 
 
 async def answer(stored: StoredRun, question: str, args: Mapping[str, Any]) -> Any:
-    """Answer one of the data panel's questions.
+    """Handle a request of the data panel.
 
     Raises:
         FlowError: There is no such question, or its arguments are wrong.
@@ -55,7 +55,7 @@ async def answer(stored: StoredRun, question: str, args: Mapping[str, Any]) -> A
 
 
 def messages(stored: StoredRun, node: str) -> Json:
-    """Return the kept ``inputs`` and ``outputs`` of a node, in the exact format of pins. Blocks."""
+    """Return the stored ``inputs`` and ``outputs`` of a node, in the format of pins. Blocks."""
     data = stored.node_data(stored.find(node)) or NodeData()
     return {
         side: [

@@ -64,7 +64,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Carry out one verb; 1 if a retry that was waited for did not succeed."""
+    """Run a subcommand; return 1 if an awaited retry did not succeed."""
     with server() as client:
         if arguments.verb == "messages":
             return _messages(client, arguments)

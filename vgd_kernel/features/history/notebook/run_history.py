@@ -120,7 +120,6 @@ class RunHistory:
         return copy
 
     def __repr__(self) -> str:
-        """Give the flow, the state and the failed node."""
         place = f' at "{self._facts["failed_name"]}"' if self.failed_node else ""
         return f"<RunHistory {self._facts['name']} {self.key}: {self.state}{place}>"
 
