@@ -2,8 +2,8 @@
 
 A step is written once, as pandas expressions. A small interpreter runs them, forms preview them,
 and `notebook.pandas_script` prints them as a script. pandas defines every result. Over large files,
-a chain of steps runs as one polars query that gives the same result (`plan`). A join learns
-from `vgd_kernel.engine.running_node` on which wire a table arrived.
+a chain of steps runs as one polars query that gives the same result (`plan`). A join learns from
+`vgd_kernel.engine.running_node` on which wire a table arrived.
 
 The reader guesses a file's layout from both of its ends, and each type from the whole column;
 ambiguous values stay text. Its warnings travel with the message to the report.
@@ -12,10 +12,10 @@ ambiguous values stay text. Its warnings travel with the message to the report.
 - `nodes._helpers`: plain pandas functions that steps call and exported scripts include.
 - `nodes._expression`: compiles the formulas of *filter rows* and *add column* to pandas.
 - `nodes._formats`: the reader, starting at `reader`, with one module for each guess (`separators`,
-  `layout`, `numbers`, `dates`, `encodings`). The **encoding guess** itself is shared with the
-  documents feature and lives in `vgd_kernel.system.encodings`.
-- `inspection`: previews for forms. The kernel runs the steps before the node; behind any other
-  node it takes what a run saw last.
+  `layout`, `numbers`, `dates`, `encodings`). Encoding detection itself is shared with the documents
+  feature and lives in `vgd_kernel.system.encodings`.
+- `inspection`: previews for forms. The kernel runs the upstream steps; for any other upstream node
+  it uses the last message from a run.
 - `nodes._planning`: how nodes reach `plan`. `settings`: when it applies, and its limits.
 - `nodes._figure`: charts. `nodes._page`: the HTML of a report. `pdf`: prints it with Chromium.
 - `columns`: ``col``, formulas as Python expressions. `sugar`: the node methods that take them.
