@@ -1,15 +1,15 @@
 """Python environments: a flow's own packages, modules and files, on every machine that runs it.
 
 A *python environment* node declares them. A *bundle* is the lock and the hashes of the files; a
-revision names its bundle by hash. The flow's Python nodes run in processes that see the
-environment first (`services.confinement.environment_nodes`).
+revision names its bundle by hash. The flow's Python nodes run in processes that see the environment
+first (`services.confinement.environment_nodes`).
 
-- `index` resolves requirements into one of the `locks`, which holds for every platform, and
+- `index` resolves requirements into one of the `locks`, which is valid for every platform, and
   downloads its wheels. Only the machine that locks needs an index.
 - `bundles` reads the declaration and collects the files. `local` serves runs on this machine.
-- `transfer` sends a worker what it lacks, over its link (`worker_part`, `builds`). A worker names
+- `transfer` sends a worker the files that it lacks, and `worker_part` receives them. A worker names
   files only by their hashes, and gets only those of the bundle.
-- `prepared` builds and opens the environment of a bundle. `building` installs wheels, `cache` holds
+- `prepared` builds and opens the environment of a bundle. `wheels` installs wheels, `cache` holds
   files and environments, and `uv` runs uv.
 """
 

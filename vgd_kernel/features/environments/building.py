@@ -1,4 +1,4 @@
-"""Installs the packages of a lock."""
+"""Installs the wheels of a lock, with uv or by unpacking them."""
 
 from __future__ import annotations
 

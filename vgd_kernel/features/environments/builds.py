@@ -17,10 +17,12 @@ logger = logging.getLogger(__name__)
 
 
 class Builds:
-    """Builds one bundle at a time."""
+    """Builds one bundle at a time on a worker.
+
+    A build outlasts a request and a lost link, so the server polls until it has finished.
+    """
 
     def __init__(self, cache: Cache, tasks: TaskSet) -> None:
-        """Take the worker's cache, and the owner of the builds."""
         self._cache, self._tasks, self._turn = cache, tasks, asyncio.Lock()
         self._running: dict[tuple[str, bool], tuple[asyncio.Task[None], list[PackageError]]] = {}
         self._not_in_index: set[str] = set()

@@ -1,4 +1,4 @@
-"""What a flow declares, and the bundle that fixes it: a lock, and files by their hashes."""
+"""Collects a flow's declared packages and files into a bundle: a lock, and file hashes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from vgd_kernel.model.python_environment import Entries, declarations, python_so
 from vgd_kernel.system.live_files import is_side_file, open_content
 
 MOST_BYTES, MOST_FILES = 100_000_000, 2000
-"""Of the files of one bundle; the server's store keeps them with the revision."""
+"""Limits for the files of one bundle, which the server stores with the revision."""
 
 
 class Bundle(msgspec.Struct, frozen=True):
@@ -36,7 +36,7 @@ class Bundle(msgspec.Struct, frozen=True):
     has_data: bool = False
 
     def save(self, cache: Cache) -> str:
-        """Put it into a cache, and return its hash."""
+        """Store it in a cache, and return its hash."""
         return cache.put(msgspec.json.encode(self, order="sorted"))
 
     @classmethod

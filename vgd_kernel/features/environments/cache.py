@@ -1,4 +1,4 @@
-"""A machine's cache, which all processes of an account share. Every method blocks.
+"""The cache of wheels, files and environments that an account's processes share. Blocks.
 
     python-cache/
         blobs/SHA256        wheels, manifests and the files of flows, each verified on arrival
@@ -38,7 +38,7 @@ _TAG = b"Signature: 8a477f597d28d172789f06886806bc55\n"
 
 @dataclass(frozen=True, slots=True)
 class Cache:
-    """The folder, and the machine's settings."""
+    """The cache folder, with the machine's settings for environments."""
 
     folder: Path
     settings: EnvironmentSettings

@@ -1,4 +1,4 @@
-"""Everything that needs a package index: resolving requirements, and downloading wheels."""
+"""Resolves requirements and downloads wheels; the only module that needs a package index."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Environments of runs and jobs, which have no revision.
+"""Builds the Python environments of notebook runs and jobs, which have no revision.
 
-The account keeps one lock for each list of requirements. Creating that lock takes consent, and
-having it is the record of that consent.
+Each account stores one lock for each list of requirements. Creating that lock needs consent, and
+its existence records that consent.
 """
 
 from __future__ import annotations

@@ -33,7 +33,6 @@ class Package(msgspec.Struct, frozen=True):
     marker: str = ""
 
     def __str__(self) -> str:
-        """Return it as a requirement."""
         return f"{self.name}=={self.version}"
 
 

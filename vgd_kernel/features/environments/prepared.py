@@ -1,4 +1,4 @@
-"""A bundle on one machine: what it lacks, building it, and opening it for a run."""
+"""Builds the Python environment of a bundle on this machine, and opens it for a run."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class Prepared:
         return digests
 
     async def build(self, *, from_index: bool = False) -> None:
-        """Build what is not there yet; each folder appears whole or not at all."""
+        """Build the missing folders; each one appears atomically."""
         if self.is_built:
             return
         with self._cache.workspace() as work:
@@ -90,7 +90,7 @@ class Prepared:
             raise PackageError("The flow's Python environment is not cached. Restart the flow.")
 
     def open(self) -> Installation:
-        """Return it for a run; it is not cleaned up until that releases it."""
+        """Open it for a run, which protects it from cleanup until the run releases it."""
         with ExitStack() as stack:
             stack.enter_context(self._cache.using(self._cache.blob(self.digest), *self._folders))
             self.require_built()

@@ -1,4 +1,4 @@
-"""What runs and workers get from this feature."""
+"""Provides the package cache and the builder of Python environments to runs and workers."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from vgd_kernel.settings import Settings
 
 
 def services(settings: Settings) -> dict[type, Any]:
-    """Return the machine's cache, and what builds environments in it."""
+    """Return the implementation of each service."""
     cache = Cache.of(settings)
 
     def local() -> PythonEnvironments:

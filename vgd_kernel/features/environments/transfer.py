@@ -20,20 +20,20 @@ CHUNK_S = 0.5
 """Chunks are sized to take about this long, because heartbeats wait behind them."""
 
 Note = Callable[[str], None]
-"""Takes what is being done now."""
+"""Receives a progress message."""
 
 
 class Requests(Protocol):
     """The link to a worker."""
 
     async def request(self, op: str, **fields: Any) -> Any:
-        """Ask the worker and return its answer."""
+        """Send a request to the worker, and return its response."""
 
 
 async def send_file(
     link: Requests, path: Path, digest: str = "", note: Note = lambda text: None, name: str = ""
 ) -> str:
-    """Send what a worker does not have yet of a file, and return the file's hash."""
+    """Send the part of a file that a worker lacks, and return the file's hash."""
     digest = digest or await asyncio.to_thread(file_digest, path)
     with path.open("rb") as file:
         size, offset, chunk_bytes, data = file.seek(0, 2), 0, SMALLEST_CHUNK, b""

@@ -1,4 +1,4 @@
-"""A worker's answers to `transfer`."""
+"""The worker's side of `transfer`: receives files, builds environments, and cleans the cache."""
 
 from __future__ import annotations
 

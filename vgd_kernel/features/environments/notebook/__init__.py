@@ -1,1 +1,1 @@
-"""What notebooks get from this feature."""
+"""The notebook API for Python environments."""

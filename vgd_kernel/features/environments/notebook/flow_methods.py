@@ -1,4 +1,4 @@
-"""What a flow gains from environments."""
+"""The `Flow` method that installs a flow's packages."""
 
 from __future__ import annotations
 
