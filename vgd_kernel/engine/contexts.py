@@ -9,10 +9,11 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
 from itertools import islice
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from vgd_kernel.engine.committed import CommittedStore
 from vgd_kernel.engine.context_store import NamedStore, ScopeStore, UnlistedValues
+from vgd_kernel.engine.custody import Custody
 from vgd_kernel.engine.snapshot import HELD, fingerprint, make_snapshot
 from vgd_kernel.model.context import DEFAULT_STORE, Scope
 from vgd_kernel.model.context_backend import ContextBackend, ScopeId
@@ -21,9 +22,6 @@ from vgd_kernel.model.holding import group_in, message_in
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.people import LASTING
 from vgd_kernel.model.replicated import REPLICATED, is_declared
-
-if TYPE_CHECKING:
-    from vgd_kernel.engine.custody import Custody
 
 logger = logging.getLogger(__name__)
 

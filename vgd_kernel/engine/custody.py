@@ -25,9 +25,16 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from itertools import count, takewhile
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
+from vgd_kernel.engine.activity import Activity
+from vgd_kernel.engine.barrier import AfterHandled
+from vgd_kernel.engine.clock import Clock
 from vgd_kernel.engine.lineage import handling
+from vgd_kernel.engine.ports import Target
+from vgd_kernel.engine.reports import Reports
+from vgd_kernel.engine.running_node import Nodes, RunningNode
+from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.streams import MessageStream
 from vgd_kernel.engine.timers import QueuedCall
 from vgd_kernel.model.errors import MessageError
@@ -35,12 +42,6 @@ from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.holding import Release, group_in, loss_in, message_in
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.network import HttpResponse
-
-if TYPE_CHECKING:
-    from vgd_kernel.engine.barrier import AfterHandled
-    from vgd_kernel.engine.ports import Target
-    from vgd_kernel.engine.running_node import RunningNode
-    from vgd_kernel.engine.world import World
 
 PENDING, RECEIPTS, DEAD_LETTERS = ":pending", ":receipts", ":dead-letters"
 """Names of the run's own logs, beside those of the nodes."""
@@ -62,6 +63,16 @@ MAX_LOSSES_LOGGED = 20
 
 MAX_CRASHES = 3
 """A message that a node was working on at this many crashes in a row is a dead letter."""
+
+
+class Holdings(Protocol):
+    """The items that nodes hold, and the logs of the last checkpoint; see `Contexts`."""
+
+    holders: dict[str, tuple[Callable[[], Iterable[Any]], str]]
+    logs: dict[str, list[Any]]
+
+    def take_orphans(self) -> list[tuple[str, list[Any]]]:
+        """Remove and return the logs that no started node has claimed."""
 
 
 @dataclass(slots=True)
@@ -93,13 +104,20 @@ class Custody:
 
     def __init__(
         self,
-        world: World,
+        holdings: Holdings,
+        nodes: Nodes,
+        queue: Scheduler,
+        activity: Activity,
+        reports: Reports,
+        clock: Clock,
         owner: Callable[[Target], RunningNode | None],
         after_handled: AfterHandled,
     ) -> None:
         """Continue from the logs that the run's contexts were restored with."""
-        self._world, self._owner, self._after_handled = world, owner, after_handled
-        logs = world.contexts.logs
+        self._holdings, self._nodes, self._queue = holdings, nodes, queue
+        self._activity, self._reports, self._clock = activity, reports, clock
+        self._owner, self._after_handled = owner, after_handled
+        logs = holdings.logs
         receipts = next(iter(logs.pop(RECEIPTS, ())), None)
         self.is_on = self.has_stable_ids = receipts is not None
         self.is_available = False
@@ -215,17 +233,17 @@ class Custody:
 
     @property
     def _may_hold(self) -> bool:
-        return bool(self._world.contexts.holders) or any(held() for held in self._backlogs.values())
+        return bool(self._holdings.holders) or any(held() for held in self._backlogs.values())
 
     @property
     def is_busy(self) -> bool:
         """Whether the queue has entries."""
-        return bool(self._world.queue.pending)
+        return bool(self._queue.pending)
 
     @property
     def progress(self) -> int:
         """A number that grows whenever the run handles a message or a timer."""
-        return self._world.queue.handled
+        return self._queue.handled
 
     def acknowledge(self, number: int) -> None:
         """Acknowledge the oldest calls of `accept`."""
@@ -238,7 +256,7 @@ class Custody:
 
     def pending(self) -> tuple[list[dict[str, Any]], bool]:
         """Return the items of the `PENDING` log, and whether they cover all unfinished work."""
-        queued = self._world.queue.waiting()
+        queued = self._queue.waiting()
         is_complete = not any(isinstance(item, QueuedCall | MessageStream) for _, item in queued)
         pairs = [
             *self._unfinished,
@@ -293,18 +311,18 @@ class Custody:
 
     def hold(self, node: str, msg: Message) -> Release:
         """Keep a message pending, and barriers waiting, until the result is called."""
-        key, self._last_held = next(self._numbers), (self._world.queue.current() or (0, None))[1]
-        self._in_flight[key] = node, clone(msg), self._world.activity.promise()
+        key, self._last_held = next(self._numbers), (self._queue.current() or (0, None))[1]
+        self._in_flight[key] = node, clone(msg), self._activity.promise()
         return partial(self.drop, key)
 
     def input_id(self) -> Any:
         """Return the id of the message that is being handled, if there is one."""
-        return (self._world.reports.handled() or {}).get("_msgid")
+        return (self._reports.handled() or {}).get("_msgid")
 
     def task_mark(self, node: str) -> str:
         """Return a suffix that identifies an asynchronous handler's current input, if any."""
         owner, msg = handling.get() or (None, None)
-        is_own = owner is not None and owner.id == node and self._world.queue.current() is None
+        is_own = owner is not None and owner.id == node and self._queue.current() is None
         return f"/{id(msg)}" if is_own else ""
 
     def was_held(self, msg: Message) -> bool:
@@ -335,30 +353,30 @@ class Custody:
     def give_up(self, node: str, msg: Message, why: str) -> None:
         """Make a message a dead letter; ``why`` completes "because"."""
         text = f'Node "{node}" could not process the message because {why}.'
-        self._world.reports.log(self._world.nodes.get(node), "error", text, msg)
-        if (on_error := self._world.reports.on_error) is not None:
+        self._reports.log(self._nodes.get(node), "error", text, msg)
+        if (on_error := self._reports.on_error) is not None:
             on_error(node, node, MessageError(text), msg, False)
 
     def count_lost(self) -> None:
         """Count a failed message for which `dead_letters` has no room."""
         if _NO_ROOM not in self._losses or not self.faults():
-            self._world.reports.log(None, "error", f"Failed messages are being lost: {_NO_ROOM}")
+            self._reports.log(None, "error", f"Failed messages are being lost: {_NO_ROOM}")
         self._count(_NO_ROOM, 1)
 
     def _count(self, cause: str, number: int) -> None:
         self._losses[cause] = self._losses.get(cause, 0) + number
-        self.lost, self._lost_s = self.lost + number, self._world.clock.now()
+        self.lost, self._lost_s = self.lost + number, self._clock.now()
 
     def _report_unsaved(self) -> None:
         unsaved, self._unsaved = self._unsaved, []
         for node, text in unsaved[:MAX_LOSSES_LOGGED]:
-            self._world.reports.log(self._world.nodes.get(node), "error", text)
+            self._reports.log(self._nodes.get(node), "error", text)
         if unsaved:
             self._count(_UNSAVED, len(unsaved))
 
     def faults(self) -> list[Fault]:
         """Return a fault if messages were lost recently."""
-        if not self.lost or self._world.clock.now() - self._lost_s > LOSS_SHOWN_S:
+        if not self.lost or self._clock.now() - self._lost_s > LOSS_SHOWN_S:
             return []
         texts = (
             f"{number:,} {'failed ' * (cause == _NO_ROOM)}messages were lost: {cause}"
@@ -390,7 +408,7 @@ class Custody:
         """Redeliver the unfinished messages of nodes that have now restarted."""
         self._stopping, self._removed = set(), ()
         if self.is_on:
-            self._parked += self._messages(self._world.queue.extract(_Parking))
+            self._parked += self._messages(self._queue.extract(_Parking))
             parked, self._unfinished, self._parked = [*self._unfinished, *self._parked], [], []
             self._deliver([*self._orphans(), *parked])
             self._after_handled(partial(self._pass, tuple(self._tickets)))
@@ -410,7 +428,7 @@ class Custody:
 
     def _orphans(self) -> Iterator[tuple[str, Message]]:
         """Yield the messages that nodes held and no successor has taken over."""
-        for node, pieces in self._world.contexts.take_orphans():
+        for node, pieces in self._holdings.take_orphans():
             for piece in pieces:
                 if (msg := message_in(piece)) is not None:
                     yield node, msg
@@ -421,11 +439,11 @@ class Custody:
     def _deliver(self, pairs: Iterable[tuple[str, Message]]) -> None:
         entries: list[Any] = []
         for id, msg in pairs:
-            if (node := self._world.nodes.get(id)) is None:
+            if (node := self._nodes.get(id)) is None:
                 self.give_up(id, msg, "it was removed or disabled")
             else:
                 entries += node.inbox.target, msg
-        self._world.queue.queue_all_first(entries)
+        self._queue.queue_all_first(entries)
 
     def resume(self) -> None:
         """Deliver the pending messages of the last checkpoint; the nodes have started."""
@@ -449,7 +467,7 @@ class Custody:
         """Park queued messages, and any sent later, for the final checkpoint."""
         if self.is_on and not self._has_stopped:
             self._has_stopped = True
-            queue = self._world.queue
+            queue = self._queue
             queue.unroll()
             self.park_queued(queue.waiting())
             queue.on_closed = lambda sent: self.park_queued(zip(sent[::2], sent[1::2], strict=True))

@@ -13,13 +13,10 @@ first message of each output keeps the id.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from vgd_kernel.model.holding import derived_id
 from vgd_kernel.model.message import Message
-
-if TYPE_CHECKING:
-    from vgd_kernel.engine.custody import Custody
 
 Counts = dict[int, int]
 """For each output, the position of the latest message that was sent for an input."""
@@ -28,11 +25,21 @@ MAX_INPUTS = 100_000
 """Inputs whose count of sent messages is remembered, at least; as many as may wait in a flow."""
 
 
+class InputTracker(Protocol):
+    """The part of `Custody` that identifies the input that a node is handling."""
+
+    has_stable_ids: bool
+
+    def input_id(self) -> Any: ...
+
+    def task_mark(self, node: str) -> str: ...
+
+
 class PartIds:
     """Assigns IDs to one node's output while `Custody.has_stable_ids` is set."""
 
     def __init__(
-        self, node: str, custody: Custody, is_per_port: Callable[[], bool], *, is_stream: bool
+        self, node: str, custody: InputTracker, is_per_port: Callable[[], bool], *, is_stream: bool
     ) -> None:
         self._node, self._custody, self.is_stream = node, custody, is_stream
         self._is_per_port = is_per_port

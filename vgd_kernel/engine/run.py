@@ -133,8 +133,7 @@ class Run:
         )
         activity = Activity(loop, self._scheduler, self._folder)
         self._world = self._make_world(plan, clock, rng, activity)
-        self._world.custody = Custody(self._world, self._starter.owner, self.after_handled)
-        self._world.contexts.custody = self.custody
+        self._make_custody(self._world)
         self._make_observers(clock)
         self._starter.attach(self._world, self._scheduler, self._interception, registry)
         self.debugger.on_paused = self._starter.hosts.watching_changed
@@ -218,6 +217,11 @@ class Run:
             queue=self._scheduler,
             lineage=self._lineage.of,
         )
+
+    def _make_custody(self, world: World) -> None:
+        parts = world.nodes, world.queue, world.activity, world.reports, world.clock
+        custody = Custody(world.contexts, *parts, self._starter.owner, self.after_handled)
+        world.custody = world.contexts.custody = custody
 
     def _make_observers(self, clock: Clock) -> None:
         """Create the hooks, the debugger and the tracer."""
