@@ -34,7 +34,7 @@ _STREAMS = (AsyncGenerator, AsyncIterable, AsyncIterator, Generator, Iterator, I
 
 
 def annotated_types(hint: Any) -> tuple[str, ...]:
-    """Return the type names of an annotation, see `port_types`; empty: any type.
+    """Return the port type names of an annotation, or an empty tuple for any type.
 
     >>> annotated_types(float | None), annotated_types(list[int]), annotated_types(Any)
     (('number', 'null'), ('array',), ())
@@ -52,7 +52,7 @@ def annotated_types(hint: Any) -> tuple[str, ...]:
 
 
 def sent_types(hint: Any) -> tuple[str, ...]:
-    """Return the type names of what a function sends: not None, and each item of a generator.
+    """Return the port types of a return annotation, ignoring None and unwrapping generators.
 
     >>> sent_types(Iterator[int]), sent_types(str | None)
     (('number',), ('string',))
@@ -63,6 +63,6 @@ def sent_types(hint: Any) -> tuple[str, ...]:
 
 
 def _joined(found: Iterable[tuple[str, ...]]) -> tuple[str, ...]:
-    """Return all names once; none when one of the types is unknown."""
+    """Return the union of the type names, or an empty tuple if any type is unknown."""
     all_of = tuple(found)
     return tuple(dict.fromkeys(name for names in all_of for name in names)) if all(all_of) else ()

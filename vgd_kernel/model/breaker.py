@@ -12,21 +12,21 @@ from dataclasses import dataclass
 from typing import Literal
 
 Permit = Literal["closed", "probe", "open"]
-"""On what terms an attempt is made; with ``open`` it is not."""
+"""The breaker's decision about an attempt. ``open`` means that it is rejected."""
 
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """How patient the router is with a target.
+    """Timeouts, retries and circuit breaker thresholds for calls to one target.
 
     Attributes:
-        timeout_s: For one attempt, connecting included.
-        attempts: Most attempts of one call.
-        backoff_s: Longest pause after the first attempt; it doubles with each.
-        repeats_all: Try again even what may have been done already.
-        trips_after: Failed attempts in a row that open the circuit; 0: it never opens.
-        open_s: How long it then stays open.
-        most_bytes: Largest answer.
+        timeout_s: The timeout of one attempt, including connecting.
+        attempts: The maximum number of attempts per call.
+        backoff_s: The maximum delay after the first attempt. It doubles with each retry.
+        repeats_all: Retry even a call that may already have taken effect.
+        trips_after: The number of consecutive failures that open the circuit, or 0 for never.
+        open_s: How long the circuit stays open.
+        most_bytes: The maximum response size.
     """
 
     timeout_s: float = 60.0
@@ -40,15 +40,20 @@ class Policy:
 
 @dataclass(slots=True)
 class Breaker:
-    """See the module. Times are seconds of any one clock.
+    """The circuit breaker of one target, as a pure state machine (Nygard, *Release It!*).
+
+    While it is *closed*, attempts pass and consecutive failures are counted. At the policy's
+    threshold it *opens* and rejects attempts, so a target that is down causes no timeouts and can
+    recover. After that it is *half open* and allows one attempt, the probe. Any response closes the
+    circuit, even a rejection. A failed probe opens it again.
 
     Attributes:
         policy: When it opens, and for how long.
-        failures: In a row.
-        until_s: End of the open time; None while it is closed.
-        is_probing: A probe is under way.
-        waiting: Attempts that are under way.
-        has_answered: The target was alive at some time.
+        failures: The number of consecutive failures.
+        until_s: The end of the open period on the caller's clock, or None while closed.
+        is_probing: A probe is in progress.
+        waiting: The number of attempts in progress.
+        has_answered: The target has responded at least once.
     """
 
     policy: Policy
@@ -59,7 +64,7 @@ class Breaker:
     has_answered: bool = False
 
     def admit(self, now_s: float) -> Permit:
-        """Decide on an attempt; one that is made must be told to `settle`."""
+        """Decide whether to allow an attempt. Pass the outcome of an allowed one to `settle`."""
         if self.until_s is not None and (now_s < self.until_s or self.is_probing):
             return "open"
         self.waiting += 1
@@ -69,7 +74,7 @@ class Breaker:
         return "probe"
 
     def settle(self, permit: Permit, now_s: float, *, is_alive: bool | None) -> None:
-        """Take what an attempt has shown of the target; None: nothing, it was given up."""
+        """Record the outcome of an attempt. ``is_alive`` is None if it was abandoned."""
         self.waiting -= permit != "open"
         if permit == "probe":
             self.is_probing = False
@@ -87,7 +92,7 @@ class Breaker:
         self.until_s = now_s + self.policy.open_s
 
     def left_s(self, now_s: float) -> float:
-        """Return how long it takes until an attempt is let through."""
+        """Return the seconds until the next attempt is allowed."""
         return max(0.0, (self.until_s or now_s) - now_s)
 
     def reset(self) -> None:

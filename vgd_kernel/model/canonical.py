@@ -1,4 +1,4 @@
-"""The one form in which a flow is written, the same bytes from Python and from TypeScript."""
+"""Canonical JSON for flows, so that Python and TypeScript write identical bytes."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ _LAST = ("x", "y", "w", "h", "wires", "vgd")
 
 
 def canonical_number(value: Any) -> Any:
-    """Return JSON data with whole floats as ints and sorted keys.
+    """Return JSON data with sorted keys, and with integral floats as ints.
 
-    A shared (Yjs) document holds only floats and unordered maps: this makes the saved text the
-    same from whatever replica it comes.
+    A shared (Yjs) document holds only floats and unordered maps. This makes every replica save the
+    same text.
     """
     if isinstance(value, float) and value.is_integer() and abs(value) < 2**53:
         return int(value)
@@ -33,7 +33,7 @@ def canonical_entry(entry: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def canonical_rank(key: str) -> int:
-    """Return where a field stands in the canonical form; those in the middle share a place."""
+    """Return a key's rank in the canonical order. All keys in the middle share one rank."""
     if key in _FIRST:
         return _FIRST.index(key)
     return len(_FIRST) + 1 + (_LAST.index(key) if key in _LAST else -1)

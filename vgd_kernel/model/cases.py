@@ -1,4 +1,6 @@
-"""Test cases of a flow: kept with it, under the ``vgd`` key of a tab, which Node-RED ignores.
+"""Test cases of a flow, and the comparison of their expected and actual messages.
+
+Cases are stored under the ``vgd`` key of a tab, which Node-RED ignores:
 
     {"id": "tab", "type": "tab", "vgd": {"tests": [{
         "name": "a reading is doubled",
@@ -6,10 +8,8 @@
         "expect": [{"node": "out", "messages": [{"payload": 42}]}]
     }]}}
 
-A case says what is handed to nodes and what must then arrive at nodes. Time in a case is virtual:
-a delay of an hour takes no time. Messages are JSON in the forms of `vgd_kernel.model.serialise`
-(a Buffer is ``{"type": "Buffer", "data": [...]}``). `vgd_kernel.model.comparison` judges what
-arrived, `vgd_kernel.testing.run_case` runs a case.
+Time in a case is virtual, so a delay of an hour takes no time. Messages use the JSON forms of
+`vgd_kernel.model.serialise`. `vgd_kernel.testing.run_case` runs a case.
 """
 
 from __future__ import annotations
@@ -34,23 +34,23 @@ from vgd_kernel.model.message import Message
 Mode = Literal["subset", "exact", "contains"]
 
 ALWAYS_IGNORED = ("_msgid", "parts.id")
-"""Properties that are made anew in every run, so that no case can expect them."""
+"""Properties that are generated in every run, so a case cannot expect their values."""
 
 
 class _Part(BaseModel):
-    """A part of a case: frozen, with no key that nobody reads."""
+    """Base class of the models of a case: frozen, and without unknown keys."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
 
 class Given(_Part):
-    """A message that is handed to a node.
+    """An input message of a test case.
 
     Attributes:
-        node: Id of the node, or its name when only one node has it.
-        msg: The message. An inject node sends these properties in place of its own; ``{}``
-            presses its button. Every other node gets the message at its input.
-        after_s: Virtual seconds since the message before (the first: since the start).
+        node: The ID or unique name of the node.
+        msg: The message. An inject node sends these properties instead of its own, and ``{}``
+            presses its button. Any other node receives the message at its input.
+        after_s: Virtual seconds since the previous message, or since the start.
     """
 
     node: str = Field(min_length=1)
@@ -59,15 +59,14 @@ class Given(_Part):
 
 
 class Expected(_Part):
-    """What must arrive at the input of a node; ``messages`` or ``count``.
+    """The messages that a node must receive, as either ``messages`` or ``count``.
 
     Attributes:
-        node: Id of the node, or its name when only one node has it.
+        node: The ID or unique name of the node.
         messages: The messages, in order.
-        mode: ``subset``: as many messages, each with at least these properties; ``exact``: as many
-            messages, each with these properties and no others; ``contains``: each arrives with at
-            least these properties, in this order, others may come between.
-        count: Number of messages, whatever is in them.
+        mode: ``subset`` expects as many messages, each with at least these properties. ``exact``
+            allows no other properties. ``contains`` allows other messages in between.
+        count: The number of messages, regardless of their content.
     """
 
     node: str = Field(min_length=1)
@@ -86,18 +85,18 @@ class FlowCase(_Part):
     """One test case of a flow.
 
     Attributes:
-        name: A sentence that says what the flow does; each once in a flow.
-        given: What is handed to nodes, in order.
-        expect: What must arrive.
-        within_s: Virtual seconds that the flow goes on for after the last given message; absent:
-            until nothing is queued, running or due, where repeated timers do not count.
-        starts_at: Wall-clock time at the start, ISO 8601; without a zone it is UTC.
-        ignore: Property paths that do not count in comparisons, besides `ALWAYS_IGNORED`.
-        stub: Node id or name to messages. The node is not started: the n-th message that it gets
-            leaves it with the properties of the n-th of these (the last serves all that follow),
-            and as it came when there are none.
-        errors: Texts of the errors that no catch node takes, or parts of them, each once; any other
-            such error fails the case.
+        name: A sentence that says what the flow does. It is unique in the flow.
+        given: The input messages, in order.
+        expect: The expected messages.
+        within_s: Virtual seconds to keep running after the last input. By default, the flow runs
+            until nothing is queued, running or due, ignoring repeating timers.
+        starts_at: The wall-clock time at the start, in ISO 8601. The default zone is UTC.
+        ignore: Property paths to ignore in comparisons, besides `ALWAYS_IGNORED`.
+        stub: Canned outputs by node ID or name. The node is not started. Its nth input is passed on
+            with the properties of the nth output (the last one repeats), or unchanged if there is
+            none.
+        errors: Substrings of the expected uncaught errors, one for each. Any other uncaught error
+            fails the case.
     """
 
     name: str = Field(min_length=1)
@@ -121,7 +120,7 @@ class FlowCase(_Part):
 
     @property
     def epoch_s(self) -> float | None:
-        """Wall-clock time at the start in seconds since 1970, None when the case names none."""
+        """The start time in seconds since the epoch, or None if the case has none."""
         if self.starts_at is None:
             return None
         zone = self.starts_at.tzinfo or datetime.UTC
@@ -129,7 +128,7 @@ class FlowCase(_Part):
 
     @property
     def ignored(self) -> tuple[str, ...]:
-        """All property paths that do not count."""
+        """All property paths that comparisons ignore."""
         return (*ALWAYS_IGNORED, *self.ignore)
 
     def nodes(self) -> Iterator[tuple[str, str]]:
@@ -142,7 +141,7 @@ class FlowCase(_Part):
             yield f"stub.{node}", node
 
     def to_json(self) -> dict[str, Any]:
-        """Return the case as it stands in a flow file; what has its default is left out."""
+        """Return the case as it is stored in a flow file, without default values."""
         written = self.model_dump(mode="json", exclude_defaults=True)
         written["expect"] = [
             item.model_dump(mode="json", exclude_none=True, exclude_defaults=True)
@@ -152,15 +151,15 @@ class FlowCase(_Part):
 
 
 def parse_case(raw: Any, *, node: str = "", place: str = "tests") -> FlowCase:
-    """Return a case that stands in a flow file.
+    """Parse a test case from a flow file.
 
     Args:
         raw: The JSON value.
-        node: Id of the tab that it stands in, for the errors.
-        place: Where in the tab it stands, for the errors.
+        node: The ID of its tab, for error messages.
+        place: Its path in the tab, for error messages.
 
     Raises:
-        NodeConfigError: Names each field that is wrong.
+        NodeConfigError: Lists each invalid field.
     """
     try:
         return FlowCase.model_validate(raw)
@@ -201,7 +200,7 @@ def cases_of(document: FlowDocument) -> tuple[FlowCase, ...]:
 
 
 def check_cases(document: FlowDocument) -> tuple[Problem, ...]:
-    """Return what is wrong with the test cases of a flow: their form, and nodes that are gone."""
+    """Return the problems of a flow's test cases: invalid fields and missing nodes."""
     problems: list[Problem] = []
     for tab, place, raw in _written(document):
         try:
@@ -219,7 +218,7 @@ def check_cases(document: FlowDocument) -> tuple[Problem, ...]:
 
 
 def find_node(document: FlowDocument, node: str) -> str:
-    """Return the id that a case means; a node inside of a subflow instance is ``INSTANCE-INNER``.
+    """Return the ID of a node that a case names. In a subflow, that is ``INSTANCE-INNER``.
 
     Raises:
         UnknownNodeError: No such node, or several have the name.
@@ -232,12 +231,12 @@ def find_node(document: FlowDocument, node: str) -> str:
 
 
 def add_case(document: FlowDocument, case: FlowCase, *, tab: str | None = None) -> None:
-    """Write a case into a flow; one of the same name is replaced.
+    """Add a case to a flow, replacing one of the same name.
 
     Args:
         document: The flow.
         case: The case.
-        tab: Id or name of the tab that keeps it; the first one when absent.
+        tab: The ID or name of the tab to store it in. Defaults to the first tab.
 
     Raises:
         UnknownNodeError: There is no such tab.
@@ -265,7 +264,7 @@ def _tab(document: FlowDocument, tab: str | None) -> Mapping[str, Any]:
 
 
 def _written(document: FlowDocument) -> Iterator[tuple[str, str, Any]]:
-    """Yield (id of the tab, place in it, JSON value) of each case as it stands in the file."""
+    """Yield the tab ID, the path in the tab and the JSON value of each stored case."""
     for entry in document:
         own = entry.get("vgd")
         tests = own.get("tests") if isinstance(own, Mapping) and entry["type"] == "tab" else None

@@ -1,9 +1,8 @@
-"""Which variables the code of a notebook's cells reads and writes, by its syntax tree.
+"""Static analysis of the variables that notebook cells read and write.
 
-Reading is what a cell needs of before: a name that it uses before it has given it a value for
-certain. Writing is giving a value, and changing one in place: ``rows[0] = 1``, ``rows.append(1)``,
-``shuffle(rows)``. Imports, functions and classes are definitions: they are repeated where they are
-needed, not handed on.
+A cell *reads* a name if it may use it before assigning it. It *writes* a name by assigning it or by
+mutating its value: ``rows[0] = 1``, ``rows.append(1)``, ``shuffle(rows)``. Imports, functions and
+classes are *definitions*, which are repeated where they are needed instead of being passed on.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from dataclasses import dataclass, field
 from vgd_kernel.model.python_syntax import parse_python
 
 CHANGERS = frozenset({"shuffle", "heapify", "heappush", "heappop", "heapreplace", "insort"})
-"""Functions of Python's library that change what they get."""
+"""Standard library functions that mutate their arguments."""
 
 _IMPLICIT = frozenset({"__classdict__", "__conditional_annotations__"})
 """Names that the compiler of Python 3.14 adds for annotations."""
@@ -29,13 +28,13 @@ _DEFINITIONS = (
 
 @dataclass(frozen=True, slots=True)
 class Definition:
-    """An import, a function or a class at the top of a cell.
+    """A top-level import, function or class in a cell.
 
     Attributes:
-        source: Its text.
-        reads: Names that it uses when it is called.
-        order: Grows from cell to cell and line to line.
-        is_function: It may change what it gets.
+        source: Its source code.
+        reads: The names that it uses when it is called.
+        order: The cell number and line, for sorting.
+        is_function: It is a function, and so may mutate its arguments.
     """
 
     source: str
@@ -46,14 +45,14 @@ class Definition:
 
 @dataclass(slots=True)
 class CellNames:
-    """What some code reads, writes and defines.
+    """The names that some code reads, writes and defines.
 
     Attributes:
-        reads: Names that it needs of before, if they are there.
-        writes: Names that it gives a value, definitions left out.
-        changes: Names whose values it changes in place, if they are variables.
+        reads: Names that it takes from earlier code, if they exist.
+        writes: Names that it assigns, excluding definitions.
+        changes: Names whose values it mutates, if they are variables.
         definitions: Its definitions by name.
-        everything: ``from MODULE import *`` statements.
+        everything: Its ``from MODULE import *`` statements.
     """
 
     reads: set[str] = field(default_factory=set)
@@ -64,15 +63,15 @@ class CellNames:
 
 
 def names_of(source: str, number: int, functions: Iterable[str] = ()) -> CellNames:
-    """Return the names of some code.
+    """Analyze the names in some code.
 
     Args:
         source: Python code.
-        number: Of the code among the others, for the order of definitions.
-        functions: Names of functions that cells before have defined; they may change what they get.
+        number: Its position among the cells, for the order of definitions.
+        functions: Functions that earlier cells have defined. They may mutate their arguments.
 
     Raises:
-        SyntaxError: It is no Python.
+        SyntaxError: The code is not valid Python.
     """
     tree = parse_python(source)
     found = CellNames()
@@ -91,7 +90,7 @@ def _define(statement: ast.stmt, lines: Sequence[str], number: int, found: CellN
     decorators = getattr(statement, "decorator_list", [])
     first = min([statement.lineno, *(each.lineno for each in decorators)])
     source = "\n".join(lines[first - 1 : statement.end_lineno])
-    if ";" in source:  # other statements may stand in its lines
+    if ";" in source:  # other statements may share its lines
         source = ast.unparse(statement)
     if isinstance(statement, ast.ImportFrom) and statement.names[0].name == "*":
         found.everything.append(source)
@@ -110,7 +109,7 @@ def _bound(statement: ast.stmt) -> Iterator[str]:
 
 
 def _used(node: ast.AST) -> set[str]:
-    """Return the names that a statement or an expression takes from outside of itself."""
+    """Return the free names of a statement or an expression."""
     copy = parse_python(ast.unparse(node))
     text = textwrap.indent(ast.unparse(_AsGenerators().visit(copy)), "    ")
     table = symtable.symtable(f"async def _():\n{text}", "cell", "exec").lookup("_").get_namespace()
@@ -133,7 +132,7 @@ class _AsGenerators(ast.NodeTransformer):
 def _outer(
     tables: Iterable[symtable.SymbolTable], around: frozenset[str] = frozenset()
 ) -> Iterator[str]:
-    """Yield the names that inner scopes take from outside; ``around``: those of scopes between."""
+    """Yield the free names of nested scopes, except those bound in between (``around``)."""
     for table in tables:
         symbols = table.get_symbols()
         for symbol in symbols:
@@ -146,7 +145,7 @@ def _outer(
 
 
 def _stored(tree: ast.AST) -> set[str]:
-    """Return the names that get a value, those of functions and comprehensions left out."""
+    """Return the assigned names, excluding those local to functions and comprehensions."""
     if isinstance(tree, (ast.Lambda, ast.GeneratorExp, ast.ListComp, ast.SetComp, ast.DictComp)):
         return set()
     if isinstance(tree, _DEFINITIONS):
@@ -177,9 +176,9 @@ def _root(node: ast.AST) -> Iterator[str]:
 
 
 def _read(body: Iterable[ast.stmt], sure: set[str], reads: set[str]) -> set[str]:
-    """Collect what statements read; return the names that have a value for certain behind them.
+    """Add the names that statements read to ``reads``, and return those definitely assigned.
 
-    A loop counts as one that runs at least once.
+    A loop is assumed to run at least once.
     """
     for statement in body:
         match statement:
@@ -193,7 +192,7 @@ def _read(body: Iterable[ast.stmt], sure: set[str], reads: set[str]) -> set[str]
             case ast.If():
                 reads |= _used(statement.test) - sure
                 branches = [_read(part, sure, reads) for part in (statement.body, statement.orelse)]
-                reads |= (branches[0] ^ branches[1]) - sure  # where it is skipped, what was before
+                reads |= (branches[0] ^ branches[1]) - sure  # may keep the old value
                 sure = branches[0] & branches[1]
             case ast.With() | ast.AsyncWith():
                 for item in statement.items:

@@ -11,23 +11,22 @@ from contextlib import ContextDecorator
 
 
 class Changing(ContextDecorator):
-    """A lock that a thread may take again, for a block (``with changing:``) or a function."""
+    """A reentrant lock for changes to flow documents. Use it with ``with`` or as a decorator.
+
+    JupyterLab handles canvas edits in a separate thread (a kernel subshell, see Jupyter Enhancement
+    Proposal 91), while a cell may be building the same flow.
+    """
 
     def __init__(self) -> None:
-        """Begin free."""
         self._lock = threading.RLock()
 
     def __enter__(self) -> None:
-        """Wait until no other thread changes a document."""
         self._lock.acquire()
 
     def __exit__(self, *error: object) -> None:
-        """Let others go on."""
         self._lock.release()
 
 
 changing = Changing()
-"""Held while a document changes and its observers hear of it: they may not wait for a thread.
-
-One for all documents, since changes are short; a document with one of its own could not be pickled.
-"""
+"""Held while a document changes and its observers run, so they must not wait for a thread. All
+documents share it, because changes are short and a document with a lock cannot be pickled."""

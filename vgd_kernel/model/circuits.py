@@ -1,4 +1,4 @@
-"""The outgoing connections of a node, each with a circuit breaker that healing sees and can open.
+"""Circuit breakers for the outgoing connections of a node, which healing can inspect and open.
 
     circuits = Circuits(ctx)                              # once, in ``start``
     with circuits.attempt("db.example:5432") as attempt:  # raises CircuitOpenError while it is open
@@ -24,20 +24,19 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, RequestError
 
 LIST, SWITCH = "circuits", "switch circuit"
-"""What a node with circuits answers."""
+"""The names of the queries that a node with circuits answers."""
 
 MOST_TARGETS = 256
-"""Of one node; beyond these the one that was used longest ago is forgotten."""
+"""The limit per node. Beyond it, the least recently used target is evicted."""
 
 BY_ORDER = Policy(trips_after=0, open_s=10.0)
-"""Opens only when told to; then a probe goes through every 10 s."""
+"""Opens only on request, and then allows a probe every 10 s."""
 
 
 class CircuitOpenError(RequestError):
     """A call that was not made, because the circuit to its target is open."""
 
     def __init__(self, target: str, left_s: float) -> None:
-        """Say when the next call goes through."""
         super().__init__(
             f"The call was skipped because the circuit breaker for {target} is open. A trial call "
             f"is allowed in {left_s:.0f} s; if it succeeds, the circuit closes.",
@@ -47,11 +46,11 @@ class CircuitOpenError(RequestError):
 
 @dataclass(slots=True)
 class Attempt:
-    """One call.
+    """The outcome of one call.
 
     Attributes:
-        is_alive: Whether the target answered, a refusal too. When it is not set, a block that ends
-            without an exception counts as an answer, and another one as nothing.
+        is_alive: Whether the target responded, even with a rejection. If it is not set, a block
+            that ends without an exception counts as a response, and any other is ignored.
     """
 
     is_alive: bool | None = None
@@ -61,14 +60,14 @@ class Circuits:
     """The breakers of one node, by target."""
 
     def __init__(self, ctx: Context) -> None:
-        """Let the node answer `LIST` and `SWITCH` until it stops."""
+        """Register the `LIST` and `SWITCH` queries until the node stops."""
         self._now = ctx.now
         self._breakers: dict[str, Breaker] = {}
         ctx.offer(LIST, self._list, reads=True)
         ctx.offer(SWITCH, self._switch)
 
     def breaker(self, target: str, policy: Policy = BY_ORDER) -> Breaker:
-        """Return the breaker of a target, whose name holds no secret; its clock is ``ctx.now``."""
+        """Return a target's breaker, which uses ``ctx.now``. The name must hold no secret."""
         breaker = self._breakers.pop(target) if target in self._breakers else Breaker(policy)
         self._breakers[target] = breaker
         if len(self._breakers) > MOST_TARGETS:
@@ -94,7 +93,7 @@ class Circuits:
             breaker.settle(permit, self._now(), is_alive=attempt.is_alive)
 
     def _list(self) -> list[dict[str, Any]]:
-        """Return how the connections of this node are."""
+        """Return the state of each circuit of this node."""
         return [
             {
                 "target": target,

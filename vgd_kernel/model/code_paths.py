@@ -1,4 +1,4 @@
-"""Finds the paths and modules that code or a command line mentions, without running it."""
+"""Static analysis of the paths and imports in code and command lines."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _LOOKS = re.compile(r"connect|exists|isfile|isdir|listdir|scandir|walk|i?glob|Pa
 
 @dataclass(frozen=True, slots=True)
 class PythonPaths:
-    """What Python code mentions.
+    """The paths and modules that Python code mentions.
 
     Attributes:
         paths: Strings that may be paths, except those that go straight to `open`.

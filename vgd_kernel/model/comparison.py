@@ -17,21 +17,23 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.serialise import to_jsonable
 
 LONGEST = 160
-"""Characters of a value that a difference shows."""
+"""The number of characters of a value that a difference shows."""
 
 MOST = 12
-"""Differences of one message that are told; a message that is quite another has hundreds."""
+"""The number of differences reported per message. An unrelated message has hundreds."""
 
 
 def compare(
     expected: Expected, arrived: Sequence[Any], ignored: Iterable[str] = ()
 ) -> tuple[str, ...]:
-    """Return what differs, a line each; nothing when all is as expected.
+    """Return one line for each difference between the expected and the actual messages.
+
+    Values are compared as JSON, so 1 equals 1.0 but not true.
 
     Args:
-        expected: What a case says about one node.
-        arrived: Messages that arrived there, in order.
-        ignored: Property paths that do not count.
+        expected: The expectation for one node.
+        arrived: The messages that the node received, in order.
+        ignored: Property paths to ignore.
     """
     if expected.messages is None:
         if len(arrived) == expected.count:
@@ -53,12 +55,9 @@ def compare(
 
 
 def differences(want: Any, saw: Any, *, whole: bool) -> list[tuple[str, str]]:
-    """Return (path, what differs) between two JSON values.
+    """Return the path and a description of each difference between two JSON values.
 
-    Args:
-        want: What is expected.
-        saw: What is there.
-        whole: Keys that are not expected are a difference too.
+    With ``whole``, an unexpected key is a difference too.
     """
     found: list[tuple[str, str]] = []
     _differ(want, saw, "", found, whole=whole)
@@ -113,7 +112,7 @@ def _told(what: str, want: Any, saw: Any, *, whole: bool) -> list[str]:
 
 
 def _contained(wanted: Sequence[Any], seen: Sequence[Any]) -> tuple[str, ...]:
-    """Match each wanted message to one that arrived, in order."""
+    """Match each expected message to an actual one, in order."""
     found: list[str] = []
     start = 0
     for index, want in enumerate(wanted):
@@ -135,9 +134,9 @@ def _messages(count: int) -> str:
 
 
 def _without(msg: Any, ignored: Iterable[str]) -> Any:
-    """Return a message without the properties that do not count."""
+    """Return a copy of a message without the ignored properties."""
     kept = copy.deepcopy(msg)
     for path in ignored:
-        with contextlib.suppress(ExpressionError):  # it leads nowhere in this message
+        with contextlib.suppress(ExpressionError):  # not in this message
             paths.delete(kept, path)
     return kept

@@ -12,20 +12,13 @@ from pydantic import ValidationError
 from vgd_kernel.model.errors import ExpressionError, Problem, Severity, field_problem, wanted
 
 DOUBT = "doubt"
-"""Type of the errors that are warnings: the node runs all the same."""
+"""The pydantic error type of warnings, which do not keep the node from running."""
 
 
 def config_problems(
     type_name: str, fields: Container[str], raw: Mapping[str, Any], error: ValidationError
 ) -> list[Problem]:
-    """Return a finding for each field of an entry that pydantic refuses.
-
-    Args:
-        type_name: Type of the node.
-        fields: Names of the fields that the type has.
-        raw: The entry.
-        error: What pydantic says.
-    """
+    """Return a problem for each field of an entry that pydantic rejects."""
     found = []
     for item in error.errors(include_url=False):
         field = ".".join(str(part) for part in item["loc"]) or "config"

@@ -1,7 +1,7 @@
-"""How far the code of a flow is trusted, and the service that confines what is not.
+"""Sandbox policies, and the protocol of the service that runs sandboxed code.
 
-The policy of a node is the strictest of three: the platform's, those of the flow's *sandbox* nodes,
-and that of the sandbox that the node names. So a flow can ask for more confinement, never for less.
+A node's policy is the strictest of the platform's, those of the flow's *sandbox* nodes, and that of
+the sandbox that the node selects. So a flow can tighten its policy but never relax it.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ Paths = tuple[tuple[str, ...], tuple[str, ...]]
 """Rules for reading and rules for writing."""
 
 Level = Literal["none", "process", "kernel", "namespaces"]
-"""What a machine can do for confined code; each level includes those before it."""
+"""The isolation that a machine supports. Each level includes the previous ones."""
 
 LEVELS: tuple[Level, ...] = get_args(Level)
 
@@ -47,52 +47,50 @@ Overstep = Literal[
 
 
 class SandboxError(FlowError):
-    """Confined code went beyond what its policy allows.
+    """Sandboxed code violated its policy.
 
     Attributes:
-        kind: What it went beyond.
-        code: The same for catch nodes: ``sandbox-time``, ``sandbox-files``, ….
+        kind: The limit or rule that it violated.
+        code: The error code for catch nodes, such as ``sandbox-time`` or ``sandbox-files``.
     """
 
     def __init__(self, text: str, kind: Overstep) -> None:
-        """Keep the text and the kind."""
         super().__init__(text)
         self.kind = kind
         self.code = f"sandbox-{kind}"
 
 
 class CodeError(FlowError):
-    """An exception of confined code, of which only texts leave the sandbox.
+    """An exception in sandboxed code. Only its message and traceback leave the sandbox.
 
     Attributes:
         stack: Its traceback.
     """
 
     def __init__(self, text: str, stack: str = "") -> None:
-        """Keep the text and the traceback."""
         super().__init__(text)
         self.stack = stack
 
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """What the code of a node may do; the service of this name is the policy of the run.
+    """The permissions and limits of a node's code. As a service, it is the policy of the run.
 
     Attributes:
-        confined: Without it code has the rights of the process, and the rest means nothing.
-        network: Where it may connect: ``host``, ``host:port``, ``*.example.org``.
-        nodes: Types that run although they reach past the sandbox: ``http request``, ``mqtt*``.
-        variables: Variables of the process that the flow sees: ``TZ``, ``PLANT_*``.
-        time_s: Wall time for one message.
-        cpu_s: Processor time for one message.
-        memory_mib: Memory of one node, beyond that of the interpreter.
-        output_mib: What a node may send, log and store for one message.
-        scratch_mib: Size of its scratch folder.
-        least_level: Below it the code does not start.
-        read: Files and folders that the flow may read: `FOLDER`, `OUTPUT`, absolute paths, or
-            paths that start at ``~`` or at the flow's folder.
-        write: Those that it may read and change.
-        within: The paths of further policies, each of which must allow an access too.
+        confined: If False, code has the privileges of the process and the other fields are ignored.
+        network: Allowed destinations: ``host``, ``host:port``, ``*.example.org``.
+        nodes: Types that may run despite reaching outside the sandbox: ``http request``, ``mqtt*``.
+        variables: The environment variables that the flow sees: ``TZ``, ``PLANT_*``.
+        time_s: The wall time limit per message.
+        cpu_s: The CPU time limit per message.
+        memory_mib: The memory limit per node, in addition to the interpreter's own.
+        output_mib: The amount that a node may send, log and store per message.
+        scratch_mib: The size of its scratch folder.
+        least_level: The minimum isolation level at which the code starts.
+        read: Files and folders that the flow may read: `FOLDER`, `OUTPUT`, absolute paths, or paths
+            that start at ``~`` or at the flow's folder.
+        write: Files and folders that it may read and change.
+        within: The path rules of further policies, each of which must also allow an access.
     """
 
     confined: bool = False
@@ -119,7 +117,7 @@ class Policy:
         return (self.read, self.write), *self.within
 
     def allows(self, host: str, port: int) -> bool:
-        """Tell whether code may connect to a host, as it names it.
+        """Return whether code may connect to a host, by the name that the code uses.
 
         >>> policy = Policy(confined=True, network=("*.example.org:443",))
         >>> policy.allows("API.example.org", 443), policy.allows("api.example.org", 80)
@@ -136,7 +134,7 @@ class Policy:
         return not self.confined or any(_covers(rule, type_name) for rule in rules)
 
     def visible(self, variables: Mapping[str, str]) -> dict[str, str]:
-        """Return those variables of the process that the flow may see; a due time is no secret."""
+        """Return the environment variables that the flow may see. The due time always is."""
         rules = (*self.variables, DUE_TIME_VARIABLE)
         return {
             name: value
@@ -172,12 +170,12 @@ TRUSTED = Policy()
 
 
 def listed(text: str) -> tuple[str, ...]:
-    """Return the items of a text that has commas or line breaks between them."""
+    """Split a string at commas and line breaks."""
     return tuple(filter(None, map(str.strip, text.replace("\n", ",").split(","))))
 
 
 def how_to_grant(kind: str, what: str) -> str:
-    """Return the end of a refusal; ``kind`` is ``read``, ``write``, ``host`` or ``node``."""
+    """Return advice on granting access. ``kind`` is ``read``, ``write``, ``host`` or ``node``."""
     setting = {"host": "network", "node": "nodes"}.get(kind, kind)
     return (
         f"To grant access, the owner runs `vgd sandbox grant NAME --{kind} {shlex.quote(what)}`, "
@@ -217,11 +215,11 @@ def sandbox_field() -> Any:
 
 
 def policy_of(ctx: Context, sandbox: str = "") -> Policy:
-    """Return the policy in force for a node.
+    """Return the effective policy of a node.
 
     Args:
         ctx: The node's context.
-        sandbox: Id of the *sandbox* node that it names; empty when it names none.
+        sandbox: The ID of the *sandbox* node that it selects, if any.
 
     Raises:
         SandboxError: There is no such sandbox node.
@@ -245,12 +243,12 @@ def policy_of(ctx: Context, sandbox: str = "") -> Policy:
 
 @dataclass(frozen=True, slots=True)
 class NodeCode:
-    """The Python of a node.
+    """The Python source code of a node.
 
     Attributes:
-        source: What handles a message.
-        on_start: Runs before the first message; may be empty.
-        on_stop: Runs when the node stops; may be empty.
+        source: Handles a message.
+        on_start: Runs before the first message. May be empty.
+        on_stop: Runs when the node stops. May be empty.
     """
 
     source: str
@@ -259,17 +257,17 @@ class NodeCode:
 
 
 class ConfinedPlace(Protocol):
-    """A confined worker that keeps one thing: a database, a model."""
+    """A sandboxed worker that holds one resource, such as a database or a model."""
 
     async def call(self, function: Callable[..., Any], /, *arguments: Any) -> Any:
-        """Return ``function(thing, *arguments)``, called there; calls take turns.
+        """Call ``function(resource, *arguments)`` in the worker. Calls run one at a time.
 
-        The function travels by its name; arguments and result as plain data, arrays and tables.
+        The function is sent by name. Arguments and results are plain data, arrays and tables.
 
         Raises:
-            SandboxError: It overstepped. If the worker was killed, the next call gets a new one.
-            CodeError: It raised, or making the thing did.
-            MessageError: An argument cannot travel.
+            SandboxError: The policy was violated. A killed worker is replaced on the next call.
+            CodeError: The function, or creating the resource, raised an exception.
+            MessageError: An argument cannot be serialized.
         """
 
     async def close(self) -> None:
@@ -293,13 +291,13 @@ class Sandboxes(Protocol):
         readable: Sequence[Any] = (),
         writable: Sequence[Any] = (),
     ) -> ConfinedPlace:
-        """Return a place whose worker starts with the first call.
+        """Return a sandboxed worker, which starts on the first call.
 
         Args:
-            policy: Its limits; they hold even when it is not a confining one.
-            make: Makes the thing there; it travels by its name.
-            arguments: What ``make`` gets.
+            policy: Its limits. They apply even if the policy is not ``confined``.
+            make: Creates the resource in the worker. It is sent by name.
+            arguments: The arguments of ``make``.
             modules: Imported once for all workers, before they are forked.
-            readable: Paths of files and folders that it may read.
-            writable: Paths of those that it may change.
+            readable: The files and folders that it may read.
+            writable: The files and folders that it may change.
         """

@@ -1,10 +1,10 @@
-"""Which nodes would reach past a sandbox, and so do not start under a confining policy.
+"""Decides which nodes may start in a sandboxed flow.
 
 A built-in type declares `NodeSpec.reaches`. If it is `NodeSpec.guarded`, the guard decides on each
-path and host at run time, and those that its fields name are checked here, before the start.
-Otherwise it starts only if the policy allows its type by name. A type of another package says what
-it would do by its own method ``oversteps(policy)``; an inherited declaration does not count, as
-a subclass replaces the code. A type that says nothing is refused: nobody knows what it does.
+path and host at run time, and those in its fields are checked here, before the start. Otherwise it
+starts only if the policy allows its type by name. A type from another package declares its access
+with its own ``oversteps(policy)`` method. An inherited declaration does not count, because a
+subclass replaces the code. A type that declares nothing is rejected.
 """
 
 from __future__ import annotations
@@ -35,10 +35,10 @@ _PHRASES = {
 KINDS = ("files", "network", "processes")
 
 ALWAYS: Mapping[str, str]
-"""Built-in type to what it does; derived from the specs on access."""
+"""What each built-in type accesses. Derived from the specs on first use."""
 
 WITH_FIELD: Mapping[str, tuple[str, str]]
-"""Built-in type to a field, and what it does when that is filled in; derived likewise."""
+"""For each built-in type, a field and what it accesses if that is set. Also derived."""
 
 
 def __getattr__(name: str) -> Mapping[str, object]:
@@ -71,7 +71,7 @@ def _has_own_rule(cls: type[Node]) -> bool:
 
 
 def is_declared(cls: type[Node]) -> bool:
-    """Tell whether a type says what it reaches."""
+    """Return whether a type declares what it accesses."""
     return _has_own_rule(cls) or (_is_builtin(cls) and bool(cls.spec.reaches))
 
 
@@ -84,7 +84,7 @@ def kinds_of(cls: type[Node]) -> tuple[str, ...]:
 
 
 def overstep_of(node: Node, policy: Policy) -> str:
-    """Return how a node would reach past the sandbox without a guard; empty when it would not."""
+    """Describe how an unguarded node would reach outside the sandbox. Empty if it would not."""
     config: Any = node
     spec, cls = node.spec, type(node)
     if issubclass(cls, Guest):
@@ -128,12 +128,12 @@ def is_allowed(node: Node, policy: Policy) -> bool:
 def refusals(
     node: Node, policy: Policy, service: FindService | None = None
 ) -> Iterator[tuple[str, str, SandboxError]]:
-    """Yield what keeps a node from starting: the kind of grant that it lacks, its value, and why.
+    """Yield each grant that a node lacks to start: its kind, its value and the error.
 
     Args:
         node: The node.
         policy: The policy of its flow.
-        service: Finds the services of the node. Without its guard, only names of types count.
+        service: Finds the node's services. Without a guard, only type names are checked.
     """
     if is_allowed(node, policy) or not (overstep := overstep_of(node, policy)):
         return
@@ -181,7 +181,7 @@ def address_of(host: str, port: int) -> str:
 
 
 def refuse_overstep(node: Node, policy: Policy, service: FindService | None = None) -> None:
-    """Let a node pass that may start under a policy.
+    """Check that a node may start under a policy.
 
     Raises:
         SandboxError: The first of its `refusals`.
@@ -207,7 +207,7 @@ def refused_nodes(
             skips_guarded and cls.spec.guarded and _is_builtin(cls)
         ):
             continue
-        with suppress(NodeConfigError):  # a problem of its own
+        with suppress(NodeConfigError):  # reported separately
             for _, _, error in islice(refusals(cls.parse(entry), policy), 1):
                 seen, mark, action = str(error).partition(". To grant")
                 expected = "a node that the sandbox allows"

@@ -1,7 +1,7 @@
-"""What a node sees of the world: the context that the engine hands to ``Node.start``.
+"""`Context`, the runtime API that the engine passes to ``Node.start``.
 
-Protocols only; the engine implements them. Nodes reach the world (JavaScript engine, notebook
-runner, secrets) through ``ctx.service(PROTOCOL)`` with a protocol of `vgd_kernel.model.services`.
+This module has only protocols, which the engine implements. Nodes get external resources, such as
+the JavaScript engine, from ``ctx.service(PROTOCOL)`` (see `vgd_kernel.model.services`).
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from vgd_kernel.model.events import LogLevel, StatusFill, StatusShape
 from vgd_kernel.model.message import Message
 
 Send = Callable[[Message], None]
-"""Hand a message to all wires of one port: the object itself to the first, clones to the rest."""
+"""Sends a message on one port. The first wire gets the object, and the others get clones."""
 
 Emitted = Message | Iterable[Message | Iterable[Message] | None] | None
 """Node-RED's return shapes: a message, or per port a message, a list of messages, or None."""
@@ -30,7 +30,7 @@ Emitted = Message | Iterable[Message | Iterable[Message] | None] | None
 Scope = Literal["node", "flow", "global"]
 
 DEFAULT_STORE = "default"
-"""Name of the context store that is used where none is named, whatever it is called itself."""
+"""The alias of the context store that is used when none is named."""
 
 ServiceT = TypeVar("ServiceT")
 
@@ -89,7 +89,7 @@ class ContextStore(Protocol):
 class Context(Cooperation, Protocol):
     """The runtime API of a node. Not thread-safe unless stated otherwise.
 
-    For slow work, streams and shared resources, see `vgd_kernel.model.cooperation`. The platform's
+    For slow work, streams and shared resources, see the methods of `Cooperation`. The platform's
     own nodes also use `vgd_kernel.model.platform_context`.
     """
 

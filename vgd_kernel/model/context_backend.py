@@ -1,8 +1,8 @@
-"""What keeps the values of one named context store beyond a run: files, a database.
+"""Internal protocols of context stores: persistence, JavaScript mirrors and replication.
 
-A named store is always memory first: nodes read and write plain dicts without waiting, and the
-backend writes what changed later, off the hot path. So every store can be used by synchronous
-nodes, and a slow disk makes no node slow. Without a backend a store is memory alone.
+Every store is in memory first. Nodes read and write plain dicts, and a backend (files or a
+database) writes the changes later, off the hot path. So synchronous nodes can use every store, and
+a slow disk slows no node. A store without a backend exists only in memory.
 """
 
 from __future__ import annotations
@@ -11,21 +11,20 @@ from collections.abc import Callable
 from typing import Any, Protocol
 
 ScopeId = str
-"""Node-RED's name of a scope: ``global``, the id of a flow, or ``NODE:FLOW``.
+"""Node-RED's name of a scope: ``global``, the ID of a flow, or ``NODE:FLOW``.
 
-The flow is a tab or a subflow instance, the node that of the document (inside of a subflow: of its
-definition), so that what Node-RED keeps is found here and the reverse.
+The flow is a tab or a subflow instance, and the node has its ID from the document or the subflow
+definition, so that Node-RED and VGD can read each other's stores.
 """
 
 
 class ContextBackend(Protocol):
-    """Keeps one named store. All calls on the loop of the run that uses it.
+    """Persists one named store. All calls are made on the event loop of its run.
 
     Attributes:
-        values: Scope to its values by top-level key; what is kept when the run starts, shared
-            with the run from then on. The backend reads it when it writes.
-        refresh: Brings a scope of `values` up to date before it is used, where others write to
-            the same place; None when nobody does.
+        values: The top-level values of each scope. Loaded when the run starts and shared with it
+            from then on. The backend reads them when it writes.
+        refresh: Updates a scope of `values` before use, if there are other writers. Otherwise None.
         synchronize: Set by the run. The backend calls it before it reads a scope of `values`,
             because JavaScript may hold newer versions.
     """
@@ -38,10 +37,10 @@ class ContextBackend(Protocol):
         """See the attributes."""
 
     def changed(self, scope: ScopeId, key: Any) -> None:
-        """Take note that the run set or deleted a top-level key of a scope."""
+        """Record that the run set or deleted a top-level key of a scope."""
 
     def removed(self, scope: ScopeId) -> None:
-        """Take note that the run took a whole scope out of `values`."""
+        """Record that the run removed a scope from `values`."""
 
     async def flush(self) -> bool:
-        """Write all that changed so far; False when it could not be written."""
+        """Write all pending changes, and return whether that succeeded."""

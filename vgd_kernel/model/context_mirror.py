@@ -10,7 +10,7 @@ from vgd_kernel.model.path_parser import Path
 
 
 class Mirror(Protocol):
-    """Keeps one scope of a store and its copies consistent."""
+    """Keeps one scope of a store consistent with its copies in JavaScript engines."""
 
     def get(self, table: dict[Any, Any], path: Path) -> Any:
         """Return the current value at a path, or UNDEFINED."""
@@ -38,7 +38,7 @@ class MirroredStore(Protocol):
 
     @property
     def writes_through(self) -> bool:
-        """Whether every change is saved at once."""
+        """Whether every change is saved immediately."""
 
     def table(self, scope: ScopeId, *, create: bool = False) -> dict[Any, Any]:
         """Return the top-level values as they are stored, without consulting the mirror."""
@@ -50,10 +50,10 @@ class MirroredStore(Protocol):
         """Take a key from other writers, in order to replace its value."""
 
     def changed(self, scope: ScopeId, key: Any) -> None:
-        """Notify whatever saves the store that a value was changed."""
+        """Notify the backend that a value was changed."""
 
     def touched(self, scope: ScopeId, key: Any) -> None:
-        """Notify whatever saves the store that a value may have been changed."""
+        """Notify the backend that a value may have been changed."""
 
 
 class MirroredScope(Protocol):

@@ -28,13 +28,13 @@ from vgd_kernel.model.pieces import Follower, Pieces
 
 
 class Places(Protocol):
-    """A limit on what is asked of one provider at once; ``async with`` takes a place, in turn."""
+    """A concurrency limit for one provider. ``async with`` acquires a slot, in FIFO order."""
 
     def pause(self, delay_s: float) -> None:
-        """Let nobody in for so long, as a provider asks by ``Retry-After``."""
+        """Admit no callers for a while, such as after a ``Retry-After`` response."""
 
     async def __aenter__(self) -> None:
-        """Wait for a place."""
+        """Wait for a free slot."""
 
     async def __aexit__(
         self,
@@ -42,88 +42,102 @@ class Places(Protocol):
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        """Give the place back."""
+        """Release the slot."""
 
 
 class Cooperation(Protocol):
-    """See the module."""
+    """The methods of `Context` for concurrent work, streams, shared resources and approvals.
+
+    A node that calls a language model uses most of them::
+
+        def start(self, ctx):
+            client = ctx.shared(self.model)              # shared by the config node
+
+            async def work(msg):
+                with ctx.pieces(msg, send=self.stream) as pieces:
+                    async with client.places:            # one limit for all users of the provider
+                        async for text in client.ask(msg["payload"]):
+                            pieces.add(text)
+                    return pieces.end({**msg, "payload": ...})
+
+            return ctx.parallel(work, at_once=4)
+    """
 
     def parallel(
         self, work: Callable[[Message], Awaitable[Any]], *, at_once: int, in_order: bool = True
     ) -> Callable[[Message], Awaitable[None]]:
-        """Return a handler that works on several messages side by side.
+        """Return a handler that processes several messages concurrently.
 
-        While many more wait than are worked on, the sources of the flow wait too.
+        If many more messages are waiting than are in progress, the flow's sources are paused.
 
         Args:
-            work: Returns what to send, in the shapes of ``ctx.emit``; what it raises goes to the
-                catch nodes.
-            at_once: Most messages that are worked on at the same time.
-            in_order: Results and errors leave in the order of their messages; else as they come.
+            work: Returns what to send, as for ``ctx.emit``. Its exceptions go to the catch nodes.
+            at_once: The maximum number of messages in progress.
+            in_order: Send results and errors in input order, instead of as they complete.
         """
 
     def cancel(self, msgid: str) -> bool:
-        """Give up a message wherever `parallel` handlers of the run have it; tell if any had.
+        """Cancel a message in all `parallel` handlers of the run. Return whether any had it.
 
-        Nothing is sent for it and no error is raised; the other messages go on. Questions to
-        people about it are closed.
+        Nothing is sent for it, no error is raised, and other messages are unaffected. Pending
+        questions about it are closed.
         """
 
     def places(self, size: int) -> Places:
-        """Return a new limit; a config node shares it among the nodes that use its provider."""
+        """Return a new concurrency limit, for a config node to share among its users."""
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
-        """Begin the answer to a message as a stream; see `vgd_kernel.model.pieces`.
+        """Start a streamed answer to a message; see `vgd_kernel.model.pieces`.
 
         Args:
-            msg: The message that is answered.
-            send: The pieces leave by port 0; without it only those who `follow` hear them.
+            msg: The message to answer.
+            send: Send the chunks on port 0. If False, only callers of `follow` receive them.
         """
 
     def follow(self, msgid: str, follower: Follower) -> Callable[[], None]:
-        """Hear every stream that nodes of this run write for a message; return what ends that."""
+        """Subscribe to all streams for a message. Returns a function that unsubscribes."""
 
     def share(self, thing: object) -> None:
-        """Let other nodes use something, such as a client, until this node stops.
+        """Share an object, such as a client, with other nodes until this node stops.
 
         Config nodes start before their users and stop after them.
         """
 
     def shared(self, node: str) -> Any:
-        """Return what a node shares now, None when it shares nothing or does not run."""
+        """Return the object that a node shares, or None if it has none or is not running."""
 
     def offer(self, name: str, answer: Callable[..., Any], *, reads: bool = False) -> None:
-        """Answer a question of people, from the canvas or by ``run.ask``, until this node stops.
+        """Register a query that the canvas and ``run.ask`` can call until this node stops.
 
         Args:
-            name: Of the question.
-            answer: Takes its arguments by name; returns JSON data, or an awaitable of it.
-            reads: It changes nothing, so those who may only watch a deployment may ask it.
+            name: The name of the query.
+            answer: Takes keyword arguments, and returns JSON data or an awaitable of it.
+            reads: The query changes nothing, so users with read-only access may call it.
         """
 
     def people(self, go_on: GoOn, *, on_change: Callable[[int], None] | None = None) -> People:
-        """Return what asks people for this node; once, in ``start``. See `vgd_kernel.model.people`.
+        """Return the object with which this node asks a person. Call it once, in ``start``.
 
         Args:
-            go_on: Called with each answer, also to questions of before a restart.
-            on_change: Called with the number of open questions, for a status.
+            go_on: Called with each answer, including answers to questions from before a restart.
+            on_change: Called with the number of pending questions, for a status.
         """
 
     def open_questions(self) -> list[Question]:
-        """Return what all nodes of the run wait for, oldest first."""
+        """Return the pending questions of all nodes in the run, oldest first."""
 
     async def answer_question(self, id: str, answer: Any) -> None:
-        """Answer a question of any node of the run; return when the answer is kept.
+        """Answer a question of any node in the run, and wait until the answer is stored.
 
         Raises:
-            UnknownQuestionError: It is not open.
-            FlowError: It does not take this answer.
+            UnknownQuestionError: The question is not pending.
+            FlowError: The answer is invalid.
         """
 
     async def persist(self, *keys: str) -> None:
-        """Keep these keys of ``ctx.state`` now, or that they are gone, not only at the next look.
+        """Store these keys of ``ctx.state``, or their deletion, before the next checkpoint.
 
-        Returns at once in a run whose state is not kept.
+        Returns immediately if the run does not store its state.
         """
 
     def report_starting(self, text: str) -> None:
@@ -137,15 +151,15 @@ class Cooperation(Protocol):
         """Report that this node works, or works again."""
 
     def report_fault(self, cause: str) -> None:
-        """Report that this node does not work; its deployment is degraded until `report_ready`.
+        """Report that this node does not work. Its deployment is degraded until `report_ready`.
 
-        Nothing is logged or shown beside the node. Of a node that calls none of these three, a red
-        status or an error at the start is taken as a fault.
+        Nothing is logged or shown next to the node. If a node calls none of these three methods, a
+        red status or an error at startup counts as a fault.
         """
 
     def obstacle(self, is_end: Callable[[Mapping[str, Any]], bool]) -> Fault | None:
-        """Return a left-out node that keeps this node's messages from arriving, else None.
+        """Return the fault of a skipped node that blocks this node's messages, if there is one.
 
         Args:
-            is_end: Tells by the entry of a node whether the messages are meant for it.
+            is_end: Returns whether a node's entry is a destination of the messages.
         """

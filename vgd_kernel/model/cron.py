@@ -1,12 +1,12 @@
-"""Cron texts: those of crontab and of Node-RED's inject node, and their times on a clock. Pure.
+"""Parses cron expressions of crontab and Node-RED's inject node, and computes their times.
 
-A text has five fields (minute hour day month weekday), six (seconds first) or seven (the year
-last), or is a word such as ``@daily``. ``*``, ``,``, ``-`` and ``/`` are for all fields; ranges may
-lead over midnight, the weekend and the turn of the year. Days take ``?`` (any), ``L`` (the last
-one), ``15W`` (the weekday nearest to the 15th), ``FRI#2`` (the second Friday), ``FRIL`` (the last).
+An expression has five fields (minute hour day month weekday), six (seconds first) or seven (the
+year last), or is an alias such as ``@daily``. All fields accept ``*``, ``,``, ``-`` and ``/``, and
+ranges may wrap around midnight, the weekend and the new year. Days accept ``?`` (any), ``L`` (the
+last), ``15W`` (the weekday nearest to the 15th), ``FRI#2`` (the second Friday) and ``FRIL``.
 
-By crontab's convention a day must fit both fields of days when one begins with a star (``*/2``), by
-Node-RED's either of them; `vgd_kernel.model.cron_times` says what else differs.
+If a day field starts with a star (``*/2``), crontab requires a day to match both day fields, and
+Node-RED either one. They also handle daylight saving time differently; see `next_time`.
 """
 
 from __future__ import annotations
@@ -42,26 +42,26 @@ WORDS = {
     "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *",
     "@weekly": "0 0 * * 0", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@hourly": "0 * * * *",
 }  # fmt: skip
-"""Words that stand for a text."""
+"""Aliases for expressions."""
 
 MOST_YEARS = 50
-"""So far ahead times are looked for; the 29th of February on a given weekday comes in 28 years."""
+"""How far ahead to search. February 29 falls on a given weekday every 28 years."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cron:
-    """A cron text that was read.
+    """A parsed cron expression.
 
     Attributes:
-        fields: Its seven fields, in capital letters.
-        node_red: Whether Node-RED's convention holds, not crontab's.
-        seconds: Rising, as minutes and hours.
-        minutes: See seconds.
-        hours: See seconds.
-        months: From 1.
-        years: None: all.
-        in_month: Days by their number; None: the field leaves them to the other one.
-        in_week: Days by their weekday; None as well.
+        fields: Its seven fields, in uppercase.
+        node_red: Whether it follows Node-RED's conventions instead of crontab's.
+        seconds: The matching seconds, ascending.
+        minutes: The matching minutes, ascending.
+        hours: The matching hours, ascending.
+        months: The matching months, from 1.
+        years: The matching years, or None for all.
+        in_month: The matching days of the month, or None if only the weekday decides.
+        in_week: The matching weekdays, or None if only the day of the month decides.
     """
 
     fields: tuple[str, ...]
@@ -76,15 +76,11 @@ class Cron:
 
     @property
     def follows(self) -> bool:
-        """Whether it follows time as it passes when clocks change."""
+        """Whether it follows elapsed time, rather than the wall clock, across DST changes."""
         return not self.node_red and any(field[0] == "*" for field in self.fields[1:3])
 
     def next_local(self, after: datetime) -> datetime | None:
-        """Return the next time on a clock that never changes; None: there is none for 50 years.
-
-        Args:
-            after: A time without a zone; the next one is later.
-        """
+        """Return the next naive time, ignoring DST, or None if there is none in 50 years."""
         begin = after.replace(microsecond=0, fold=0) + timedelta(seconds=1)
         year, month = begin.year, begin.month
         while year <= begin.year + MOST_YEARS:
@@ -100,12 +96,7 @@ class Cron:
         return None
 
     def count(self, begin: datetime, end: datetime) -> int:
-        """Return how many times there are from one time up to another, on such a clock.
-
-        Args:
-            begin: A time without a zone; one that fits counts.
-            end: A later time; not included.
-        """
+        """Count the matches between two naive times, including ``begin`` but not ``end``."""
         total, date = 0, begin.replace(hour=0, minute=0, second=0, microsecond=0)
         while date < end:
             following = date + timedelta(days=1)
@@ -118,7 +109,7 @@ class Cron:
         return total
 
     def _times_before(self, span: timedelta) -> int:
-        """Return how many times a day that fits has before so much of it has passed."""
+        """Count the matches in the first ``span`` of a matching day."""
         hour, rest = divmod(math.ceil(span.total_seconds()), 3600)
         minute, second = divmod(rest, 60)
         count = bisect_left(self.hours, hour) * len(self.minutes) * len(self.seconds)
@@ -137,7 +128,7 @@ class Cron:
         return set.union(*fitting)
 
     def _time(self, begin: datetime) -> tuple[int, int, int] | None:
-        """Return the first time of a day that is not before a moment of it."""
+        """Return the first matching time of day at or after ``begin``."""
         for hour in self.hours[bisect_left(self.hours, begin.hour) :]:
             if hour > begin.hour:
                 return hour, self.minutes[0], self.seconds[0]
@@ -151,14 +142,10 @@ class Cron:
 
 @lru_cache(maxsize=4096)
 def read_cron(text: str, *, node_red: bool = False) -> Cron:
-    """Read a cron text.
-
-    Args:
-        text: The text.
-        node_red: Whether Node-RED's convention holds, not crontab's.
+    """Parse a cron expression, with Node-RED's conventions if ``node_red`` is set.
 
     Raises:
-        ExpressionError: It cannot be read, or no day fits; names the field.
+        ExpressionError: A field is invalid, or no day matches.
     """
     word = text.strip().lower()
     if word.startswith("@") and word not in WORDS:
@@ -201,7 +188,7 @@ def _read(text: str, field: Field, content: str, read: Callable[[Field, str], Va
 
 
 def _fitting(field: Field, text: str, *, node_red: bool) -> Days | None:
-    """Return the days that a field names; None: it leaves them to the other one."""
+    """Return the days that a field matches, or None if the other day field decides."""
     items = text.split(",")
     stars = ("*", "?", "*/1") if node_red else ("*", "?")
     named = [item for item in items if item not in stars]

@@ -14,17 +14,17 @@ _NTH = re.compile(r"(.+)#([1-5])")
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """What a field may hold.
+    """The allowed values of one field of a cron expression.
 
     Attributes:
-        name: For people.
-        first: Its first value.
-        last: Its last one.
-        example: What is expected of it, for people.
-        names: Names of its values, in capital letters.
-        turns: Whether a range may lead over the last value to the first.
-        ends_with_7: Whether ranges may end with the Sunday after the last value, so that 0-7 are
-            all days; for Node-RED's library it is Sunday alone.
+        name: Its name in error messages.
+        first: The lowest value.
+        last: The highest value.
+        example: The expected values, for error messages.
+        names: The names of its values, in uppercase.
+        turns: Whether a range may wrap around from the last value to the first.
+        ends_with_7: Whether a range may end with 7 for Sunday, so that 0-7 is every day. In
+            Node-RED's library, 0-7 is only Sunday.
     """
 
     name: str
@@ -85,16 +85,16 @@ YEAR = Field("year", 1970, 2199, "1970 to 2199", turns=False)
 
 @dataclass(frozen=True, slots=True)
 class Days:
-    """Which days of a month fit.
+    """The days of a month that a day field matches.
 
     Attributes:
-        days: By their number.
-        nearest: Those whose nearest weekday (Monday to Friday) fits.
-        weekdays: 0 is Sunday.
-        nth: Weekday and how many-th of the month.
-        last: Weekdays whose last one of the month fits.
-        last_day: The last day of the month.
-        last_weekday: The last one from Monday to Friday.
+        days: Days by number.
+        nearest: Days whose nearest weekday (Monday to Friday) matches.
+        weekdays: Days of the week, where 0 is Sunday.
+        nth: Pairs of a weekday and its occurrence in the month.
+        last: Weekdays whose last occurrence in the month matches.
+        last_day: The last day of the month matches.
+        last_weekday: The last day from Monday to Friday matches.
     """
 
     days: frozenset[int] = frozenset()
@@ -106,7 +106,7 @@ class Days:
     last_weekday: bool = False
 
     def of(self, year: int, month: int) -> set[int]:
-        """Return the days that fit in a month."""
+        """Return the matching days of a month."""
         before, length = monthrange(year, month)  # weekday of the first, Monday is 0
         found = {day for day in self.days if day <= length}
         found |= {_nearest(min(day, length), before, length) for day in self.nearest}
@@ -133,12 +133,12 @@ def _nearest(day: int, before: int, length: int) -> int:
 
 
 def read_numbers(field: Field, text: str) -> set[int]:
-    """Return the values of a field; raise ValueError for what it cannot hold."""
+    """Return the values of a field, or raise ValueError."""
     return {value for item in text.split(",") for value in field.values(item)}
 
 
 def read_days(field: Field, items: list[str]) -> Days:
-    """Return the days that the items of a field of days mean; raise ValueError."""
+    """Return the days that the items of a day field match, or raise ValueError."""
     plain, nearest, last = set[int](), set[int](), set[int]()
     nth = set[tuple[int, int]]()
     names = set[str]()

@@ -14,12 +14,16 @@ from vgd_kernel.model.cron import Cron
 
 
 def next_time(cron: Cron, after: float, zone: tzinfo | None = None) -> float | None:
-    """Return the next moment of a cron text in a zone; None when there is none for 50 years.
+    """Return the next matching epoch time in a zone, or None if there is none in 50 years.
+
+    On a day with a DST change, crontab runs a fixed hour and minute once, at the next time that
+    exists, and stars follow elapsed time. Node-RED (cronosjs 1.7) runs once at the end of a skipped
+    hour, and ignores a repeated hour.
 
     Args:
-        cron: The text, read.
-        after: Seconds since the epoch; the moment is later.
-        zone: Where it is meant; None: where this process runs.
+        cron: The parsed expression.
+        after: Seconds since the epoch. The result is later.
+        zone: The time zone. Defaults to the local one.
     """
     here = datetime.fromtimestamp(after, zone)
     if cron.follows:
@@ -29,13 +33,13 @@ def next_time(cron: Cron, after: float, zone: tzinfo | None = None) -> float | N
         local = here.replace(tzinfo=None, fold=0, minute=59, second=59)
     while local is not None and (local := cron.next_local(local)) is not None:
         moment = _first_moment(local, zone, whole_hour=cron.node_red)
-        if moment > after:  # in an hour that comes again, the first time has counted
+        if moment > after:  # in a repeated hour, only the first occurrence counts
             return moment
     return None
 
 
 def _first_moment(local: datetime, zone: tzinfo | None, *, whole_hour: bool) -> float:
-    """Return when a clock shows a time first, or the next one that it does show."""
+    """Return the first occurrence of a local time, or of the next one that exists."""
     if whole_hour and not _exists(local, zone):
         local = local.replace(minute=0, second=0)
     while not _exists(local, zone):
@@ -49,7 +53,7 @@ def _exists(local: datetime, zone: tzinfo | None) -> bool:
 
 
 def _following(cron: Cron, after: float, zone: tzinfo | None) -> float | None:
-    """Return the next moment whose time fits, in hours that come again, too."""
+    """Return the next matching time, including those in a repeated hour."""
     while True:
         ahead = _offset(after, zone)
         local = datetime.fromtimestamp(after, zone).replace(tzinfo=None)
@@ -60,7 +64,7 @@ def _following(cron: Cron, after: float, zone: tzinfo | None) -> float | None:
         change = _change(after, moment, zone)
         if change is None:
             return moment
-        # from the change on the clock shows other times: look again from just before them
+        # The clock shows other times after the change, so search again from just before it.
         first = datetime.fromtimestamp(change, zone).replace(tzinfo=None, fold=0)
         assert _offset(change, zone) != ahead
         if cron.next_local(first - timedelta(seconds=1)) == first:
@@ -73,7 +77,7 @@ def _offset(moment: float, zone: tzinfo | None) -> timedelta | None:
 
 
 def _change(begin: float, end: float, zone: tzinfo | None) -> int | None:
-    """Return the first full second after which the clocks of a zone are set, None: they are not."""
+    """Return the first second with a different UTC offset, or None if it does not change."""
     ahead = _offset(begin, zone)
     day = 86_400.0
     low = begin

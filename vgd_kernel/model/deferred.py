@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 NOT_STORED = "The table was part of a query over large files, so at most its first rows were kept."
-"""What a run history says of such a message; a retry recognizes it by this text."""
+"""The run history's note for such a message. A retry recognizes it by this string."""
 
 
 class Deferred(ABC):
@@ -52,7 +52,6 @@ class Deferred(ABC):
         """Return the first rows if they are cheap, and otherwise only the columns. Never raises."""
 
     def __deepcopy__(self, memo: dict[int, Any]) -> Self:
-        """Return itself: the clones of a message share it."""
         return self
 
 

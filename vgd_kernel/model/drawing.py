@@ -1,4 +1,4 @@
-"""A flow as SVG: a pure function of the document, for files, GitHub, nbconvert and ``vgd draw``."""
+"""Draws a flow as SVG, for files, GitHub, nbconvert and ``vgd draw``."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _FONT = "'Helvetica Neue', Helvetica, Arial, sans-serif"
 
 @dataclass(frozen=True, slots=True)
 class _Box:
-    """A node as it is drawn: centre, size, ports and looks."""
+    """The center, size, ports and style of a drawn node."""
 
     id: str
     x: float
@@ -48,12 +48,12 @@ class _Box:
 
 
 def draw(document: FlowDocument, registry: Registry, *, tab: str = "") -> str:
-    """Return an SVG of a tab, by default of the whole document (tabs one below the other).
+    """Return an SVG of one tab, or by default of all tabs, one below the other.
 
     Args:
         document: The flow.
-        registry: Gives colours and ports; unknown types are drawn dashed.
-        tab: Id of one tab.
+        registry: Provides colors and ports. Unknown types are drawn dashed.
+        tab: The ID of one tab.
 
     Returns:
         A complete ``<svg>`` element with a white background, at least 160 by 60 pixels.

@@ -6,10 +6,10 @@ from typing import Any, ClassVar
 
 
 class ErrorValue(dict[str, Any]):
-    """What JavaScript calls an Error object: a dict with ``name``, ``message`` and maybe ``code``.
+    """A JavaScript Error in a message: a dict with ``name``, ``message`` and maybe ``code``.
 
-    It can be read, cloned and sent as any other object; only what tells objects from errors (the
-    debug node, recorded cases) sees that it is one. It may have more properties, such as ``errno``.
+    It is read, cloned and sent like any other object. Only the debug node and recorded test cases
+    treat it differently. It may have more properties, such as ``errno``.
     """
 
     _HIDDEN: ClassVar[frozenset[str]] = frozenset({"name", "message"})
@@ -17,19 +17,18 @@ class ErrorValue(dict[str, Any]):
     def __init__(
         self, message: str, /, *, code: str = "", name: str = "Error", **more: Any
     ) -> None:
-        """Make the dict; an empty code is left out."""
         super().__init__(name=name, message=message, **({"code": code} if code else {}), **more)
 
     def text(self) -> str:
-        """Return the text that JavaScript makes of it."""
+        """Return ``String(error)``."""
         return ": ".join(filter(None, (self["name"], self["message"])))
 
     def told(self) -> dict[str, Any]:
-        """Return what is shown of it: name, message and code."""
+        """Return the properties to display: name, message and code."""
         return {key: self[key] for key in ("name", "message", "code") if key in self}
 
     def listed(self) -> dict[str, Any]:
-        """Return what JavaScript lists of it, and so writes as JSON."""
+        """Return the enumerable properties, which JavaScript writes as JSON."""
         return {key: value for key, value in self.items() if key not in self._HIDDEN}
 
     def __deepcopy__(self, memo: dict[int, Any]) -> ErrorValue:

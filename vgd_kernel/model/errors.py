@@ -1,24 +1,24 @@
-"""The one tree of errors; whose fault it is shows in the type.
+"""The exception hierarchy, and `Problem`. An error's base class says who can fix it.
 
 VgdError
-├── FlowError               the author of a flow can mend it
+├── FlowError               the flow's author can fix it
 │   ├── FlowSyntaxError     the text is not flow JSON
 │   ├── FlowInvalidError    the flow has problems; carries them all
 │   ├── NodeConfigError     one field of one node
 │   │   └── FunctionCodeError … a function that cannot become the code of a node
-│   ├── UnknownNodeError    a node id, name or type that is not there
-│   ├── ExpressionError     a property path, JSONata or template text
+│   ├── UnknownNodeError    a node ID, name or type that does not exist
+│   ├── ExpressionError     a property path, JSONata expression or template
 │   │   └── ThrownError     … that JavaScript would have thrown
 │   ├── NodeTimeoutError    a node did not return in time
-│   │   └── NodeMemoryError … because it needed more memory than it may
-│   ├── CallError           a call of a flow ended in an error, or without an answer
-│   ├── QueueFullError      more messages wait than the flow may have
-│   └── MessageError        a message that cannot travel
-├── PeerError               the other side
-│   ├── RequestError        a request over the network that got no answer
-│   ├── ServerError         a Jupyter server that is not there, or refused
-│   └── WorkerLostError     a worker that went away
-└── PlatformError           us: a bug or a broken installation
+│   │   └── NodeMemoryError … because it exceeded its memory limit
+│   ├── CallError           a call to a flow failed or got no response
+│   ├── QueueFullError      the flow's queue limit was exceeded
+│   └── MessageError        a message cannot be copied or serialized
+├── PeerError               the remote side failed
+│   ├── RequestError        a network request got no response
+│   ├── ServerError         a Jupyter server is unreachable or rejected the request
+│   └── WorkerLostError     a worker disconnected
+└── PlatformError           a bug in VGD or a broken installation
 """
 
 from __future__ import annotations
@@ -149,7 +149,6 @@ class ExpressionError(FlowError):
     code = ""
 
     def __init__(self, text: str, *, advice: str = "") -> None:
-        """Keep the text and the advice."""
         super().__init__(text)
         self.advice = advice
 
@@ -166,7 +165,6 @@ class ThrownError(ExpressionError):
     """
 
     def __init__(self, text: str, *, kind: str = "Error", code: str = "", advice: str = "") -> None:
-        """Keep the text and what belongs to it."""
         super().__init__(text, advice=advice)
         self.kind = kind
         self.code = code
@@ -185,7 +183,8 @@ class NodeMemoryError(NodeTimeoutError):
     """A node was stopped because it exceeded its memory limit.
 
     Attributes:
-        retained_bytes: What its engine still holds, if that is too much to go on; else 0.
+        retained_bytes: The memory that its engine still holds if that is too much to continue, or
+            0.
     """
 
     retained_bytes = 0
@@ -208,7 +207,6 @@ class MessageError(FlowError):
     """
 
     def __init__(self, *args: object, property_path: str = "", problem: str = "") -> None:
-        """Keep the text and its parts."""
         super().__init__(*args)
         self.property_path = property_path
         self.problem = problem
@@ -222,7 +220,6 @@ class RequestError(PeerError):
     """
 
     def __init__(self, text: str, *, code: str = "") -> None:
-        """Keep the text and the code."""
         super().__init__(text)
         self.code = code
 
@@ -241,7 +238,6 @@ class ServerError(PeerError):
     """
 
     def __init__(self, text: str, *, status: int = 0) -> None:
-        """Keep the text and the HTTP status code."""
         super().__init__(text)
         self.status = status
 
@@ -280,7 +276,6 @@ class Problem:
     tab: str = ""
 
     def __str__(self) -> str:
-        """Return the finding as one line."""
         name = display_name(self.node, self.name, self.type)
         where = f"node {name_and_type(name, self.type)}" if self.node else "flow"
         if self.field:
@@ -299,13 +294,13 @@ class Problem:
 
 
 def field_problem(node: str, type_name: str, field: str, error: Exception) -> Problem:
-    """Return the finding for one field, made of an error of what stands in it.
+    """Return the problem for an error in the value of one field.
 
     Args:
-        node: Id of the node.
-        type_name: Its type.
-        field: Name of the field.
-        error: Its message reads ``SEEN[; expected EXPECTED]. ACTION``; the action has a default.
+        node: The node ID.
+        type_name: The node type.
+        field: The field name.
+        error: Its message reads ``SEEN[; expected EXPECTED]. ACTION``. The action has a default.
     """
     text = explained(error)
     seen, action = _parts(text)
@@ -324,7 +319,7 @@ def field_problem(node: str, type_name: str, field: str, error: Exception) -> Pr
 
 
 def wanted(item: Mapping[str, Any]) -> str:
-    """Return what pydantic expected where it found an error, to follow the word expected."""
+    """Return what a pydantic error expected, as a phrase to follow the word "expected"."""
     if item["type"] == "extra_forbidden":
         return "no field with this name"
     if item["type"] == "missing":
@@ -333,7 +328,7 @@ def wanted(item: Mapping[str, Any]) -> str:
 
 
 def explained(error: Exception) -> str:
-    """Return the text of an error with what was expected, as far as the error knows it."""
+    """Return the message of an error, followed by its advice if it has any."""
     advice = error.advice if isinstance(error, ExpressionError) else ""
     return f"{error}; {advice}" if advice else str(error)
 
@@ -346,7 +341,6 @@ class NodeConfigError(FlowError):
     """
 
     def __init__(self, problems: tuple[Problem, ...]) -> None:
-        """Keep the problems; the text is their lines."""
         super().__init__("\n".join(str(problem) for problem in problems))
         self.problems = problems
 
@@ -355,7 +349,7 @@ class FunctionCodeError(NodeConfigError):
     """A Python function cannot be converted to node code."""
 
     def __str__(self) -> str:
-        """Return the finding alone: there is no node yet."""
+        """Omit the location, because there is no node yet."""
         return "\n".join(problem.finding for problem in self.problems)
 
     def _render_traceback_(self) -> list[str]:
@@ -363,7 +357,7 @@ class FunctionCodeError(NodeConfigError):
 
 
 def short_traceback(error: Exception) -> list[str]:
-    """Return what a notebook shows: the sentence, then the author's own line that led here."""
+    """Return the traceback for a notebook: the message and the user's line that caused it."""
     own = __file__.removesuffix("model/errors.py")
     frames = traceback.extract_tb(error.__traceback__)
     theirs = [frame for frame in frames if not frame.filename.startswith(own)]
@@ -381,7 +375,6 @@ class FlowInvalidError(FlowError):
     """
 
     def __init__(self, problems: tuple[Problem, ...]) -> None:
-        """Keep the problems; the text is the lines of the errors."""
         super().__init__("\n".join(str(p) for p in problems if p.severity == "error"))
         self.problems = problems
 

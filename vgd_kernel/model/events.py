@@ -1,7 +1,7 @@
-"""What a run tells the world: status, debug messages, log records, things to show.
+"""The events that a run emits: statuses, debug messages, log records and displayed output.
 
-Events are data that travels (to the canvas, to the server, to a log): frozen, and with a
-``to_json`` whose result ``json.dumps`` accepts whatever a message carried.
+Events are sent to the canvas, the server and logs. They are frozen, and ``json.dumps`` accepts the
+result of their ``to_json`` regardless of what a message contains.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ LogLevel = Literal["debug", "info", "warn", "error"]
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """What led to an event; empty when no message did.
+    """The message that caused an event. Empty if there was none.
 
     Attributes:
-        cause: Id of the message that the node was handling.
-        trace: Id of that message's trace, which services that were called for it know too.
+        cause: The ID of the message that the node was handling.
+        trace: The ID of its trace, which is also passed to the services called for it.
     """
 
     cause: str = ""
@@ -36,7 +36,7 @@ class Origin:
 
     @classmethod
     def of(cls, msg: Mapping[str, Any] | None) -> Origin:
-        """Return the origin of what happens for a message."""
+        """Return the origin of events that a message causes."""
         if msg is None or not msg.get("_msgid"):
             return cls()
         return cls(str(msg["_msgid"]), TraceContext.of(msg).trace_id)
@@ -48,16 +48,16 @@ class Origin:
 
 @dataclass(frozen=True, slots=True)
 class StatusChanged:
-    """A node set its status (Node-RED's fill, shape and text; all empty clears it).
+    """A node set its status. If fill, shape and text are empty, the status is cleared.
 
     Attributes:
-        node: Id of the node.
-        fill: Colour of the mark.
-        shape: Form of the mark.
-        text: Text beside the mark.
+        node: The node ID.
+        fill: The color of the status icon.
+        shape: The shape of the status icon.
+        text: The status text.
         time_s: Wall-clock time in seconds since the epoch.
-        details: Further keys that status nodes get.
-        origin: What led to it; known only while the run traces.
+        details: Additional keys for status nodes.
+        origin: The cause, which is known only while the run is traced.
     """
 
     node: str
@@ -102,10 +102,10 @@ class DebugMessage:
     time_s: float
 
     def to_json(self, *, strict: bool = False, numbers: Numbers = "null") -> dict[str, Any]:
-        """Return a JSON object with ``kind: debug``; ``numbers`` is the form of NaN and infinities.
+        """Return a JSON object with ``kind: debug``. ``numbers`` is the form of NaN and infinity.
 
         Raises:
-            MessageError: With ``strict``, the message holds what has no JSON form.
+            MessageError: With ``strict``, if a value has no JSON form.
         """
         return {
             "kind": "debug",
@@ -121,16 +121,16 @@ class DebugMessage:
 
 @dataclass(frozen=True, slots=True)
 class LogRecord:
-    """A line of a node's or a run's log; ``error`` ones reached no catch node.
+    """A log line of a node or a run. Those at level ``error`` reached no catch node.
 
     Attributes:
-        level: Severity.
-        node: Id of the node, empty for the run itself.
+        level: The severity.
+        node: The node ID, or empty for the run itself.
         text: The line.
-        msgid: ``_msgid`` of the message that was being handled, empty when there was none.
+        msgid: The ``_msgid`` of the message that was being handled, if any.
         time_s: Wall-clock time in seconds since the epoch.
-        origin: What led to it, also when the node has named no message.
-        name: What to call the node in a log; empty for the run itself.
+        origin: The cause, even if the node did not pass a message.
+        name: The node's display name, or empty for the run itself.
     """
 
     level: LogLevel
@@ -157,7 +157,7 @@ class LogRecord:
 
 @dataclass(frozen=True, slots=True)
 class Displayed:
-    """A node wants a picture shown beside it, as a Jupyter MIME bundle.
+    """A node displays a Jupyter MIME bundle next to itself.
 
     Attributes:
         node: Id of the node.

@@ -1,8 +1,7 @@
-"""Flows without subflows and links: instances expanded, link nodes joined by wires.
+"""Expands subflow instances and replaces links with wires, because the engine has neither.
 
-The engine runs only nodes and wires. `expand` turns a document into those: every subflow
-instance becomes a pass-through node (type ``subflow:ID``) wired to copies of the subflow's
-nodes, which have ids ``INSTANCE-INNER``; every ``link out`` gets the wires that it stands for.
+Every subflow instance becomes a pass-through node (type ``subflow:ID``) wired to copies of the
+subflow's nodes, with the IDs ``INSTANCE-INNER``. Every ``link out`` gets a wire to each target.
 Source: Node-RED, ``flows/Subflow.js`` and ``parseConfig`` in ``flows/util.js``.
 """
 
@@ -20,26 +19,26 @@ from vgd_kernel.model.registry import has_role
 SUBFLOW_PREFIX = "subflow:"
 
 STATUS_TYPE = "subflow-status"
-"""Type of the node that stands for the status output of a subflow instance."""
+"""The type of the node that represents the status output of a subflow instance."""
 
 MOST_PORTS = 1000
-"""An end at a port beyond these is no end; a function node has 500 at most in Node-RED's form."""
+"""Wires from higher ports are ignored. Node-RED's form allows a function node at most 500."""
 
 LISTENERS = frozenset({"complete", "catch", "status"})
-"""Types of the nodes that hear others without a wire, in the scope that they name."""
+"""The node types that receive events from the nodes in their scope, without a wire."""
 
 
 @dataclass(frozen=True, slots=True)
 class Container:
-    """What nodes stand in: a tab or a subflow instance.
+    """A tab or a subflow instance, which contains nodes.
 
     Attributes:
-        id: Id of the tab or of the instance.
-        entry: The tab, or the instance as it stands in the document.
-        parent: Id of the container that an instance stands in; None for a tab.
-        environment: Entries of its environment (``name``, ``type``, ``value``).
+        id: The ID of the tab or instance.
+        entry: Its entry in the document.
+        parent: The ID of the container around an instance, or None for a tab.
+        environment: Its environment variables (``name``, ``type``, ``value``).
         disabled: Nothing in it runs.
-        outputs: For each output of an instance, the id and port of the nodes that send to it.
+        outputs: For each output of an instance, the ID and port of the nodes that send to it.
     """
 
     id: str
@@ -55,11 +54,11 @@ class Expanded:
     """A document without subflows and links.
 
     Attributes:
-        nodes: Id to entry, in the order in which they start; instances included.
-        groups: Id to entry.
-        containers: Tabs and instances, by id.
-        problems: Instances of subflows that are not there or that contain themselves.
-        graphs: The shapes of graphs by their start, once their wires are cut (`graphs`).
+        nodes: The nodes and instances by ID, in start order.
+        groups: The groups by ID.
+        containers: The tabs and instances by ID.
+        problems: Instances of subflows that are missing or recursive.
+        graphs: The shape of each graph by its start node, set by `graphs.cut_graphs`.
     """
 
     nodes: dict[str, Entry]
@@ -83,8 +82,7 @@ class Expanded:
 def expand(entries: Iterable[Mapping[str, Any]]) -> Expanded:
     """Return the nodes of a document with subflow instances and links resolved.
 
-    The entries of the result are those of the document where nothing is other; nobody may change
-    them.
+    Unchanged entries are shared with the document, so do not modify them.
     """
     all_entries = list(entries)
     links = _link_wires(all_entries)
@@ -118,7 +116,7 @@ def _link_wires(entries: Iterable[Mapping[str, Any]]) -> dict[str, list[str]]:
 
 
 class _Expansion:
-    """One run of `expand`; collects its result."""
+    """The state of one call to `expand`."""
 
     def __init__(self, entries: list[Entry]) -> None:
         self.definitions = {e["id"]: e for e in entries if e["type"] == "subflow"}
@@ -140,7 +138,7 @@ class _Expansion:
         return Expanded(self.nodes, self.groups, self.containers, tuple(self.problems))
 
     def add(self, entry: Entry, inside: tuple[str, ...]) -> None:
-        """Add an entry; an instance with all that is in it (``inside``: subflows around it)."""
+        """Add an entry, or an instance with its contents. ``inside`` lists enclosing subflows."""
         if entry["type"] == "group":
             self.groups[entry["id"]] = entry
             return
@@ -209,7 +207,7 @@ def _tab(entry: Entry) -> Container:
 
 
 def environment_pairs(entry: Entry) -> list[Mapping[str, Any]]:
-    """Return what an entry gives to its environment, secrets taken from its credentials."""
+    """Return the environment variables of an entry, with secrets from its credentials."""
     env = entry.get("env")
     pairs = [pair for pair in env if isinstance(pair, dict)] if isinstance(env, list) else []
     if not any(pair.get("type") == "cred" for pair in pairs):
@@ -230,7 +228,7 @@ def _environment(definition: Entry, instance: Entry) -> tuple[Mapping[str, Any],
     for pair in environment_pairs(instance):
         name = str(pair.get("name"))
         unset = pair.get("type") == "cred" and not pair.get("value")
-        if not (unset and name in merged):  # a secret that is not given is the subflow's
+        if not (unset and name in merged):  # an unset secret falls back to the subflow's
             merged[name] = pair
     return tuple(merged.values())
 
@@ -242,7 +240,7 @@ def _wires(entry: Entry) -> list[list[str]]:
 
 
 def _ports(definition: Entry, key: str) -> list[Mapping[str, Any]]:
-    """Return the ports of a subflow; what is no port has no ends."""
+    """Return the ports of a subflow, with an empty dict for each malformed one."""
     ports = definition.get(key)
     if not isinstance(ports, list):
         return []
@@ -259,7 +257,7 @@ def _ends(port: Mapping[str, Any]) -> Iterator[tuple[str, int]]:
 
 
 def _copy(child: Entry, instance: str, ids: Mapping[str, str]) -> Entry:
-    """Return a child with new id; all fields that name a sibling name its copy."""
+    """Copy an inner node with a new ID, and point its references to siblings at their copies."""
     made = copy.deepcopy(child)
     for key, value in made.items():
         if key == "wires" and isinstance(value, list):
@@ -277,7 +275,7 @@ def _copy(child: Entry, instance: str, ids: Mapping[str, str]) -> Entry:
 
 
 def bad_instance(entry: Mapping[str, Any], id: str, *, known: bool) -> Problem:
-    """Return the finding for an instance whose subflow is not there, or is around it."""
+    """Return the problem for an instance of a missing or recursive subflow."""
     return Problem(
         severity="error",
         node=entry["id"],

@@ -1,4 +1,4 @@
-"""Expressions over a message, as a person writes them into a form: Python or JSONata."""
+"""Compiles the Python or JSONata expressions about a message that users type into forms."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ _EXPECTED = "expected a Python expression that uses msg, such as msg.payload > 3
 def compile_expression(
     text: str, language: Language, *, role: str = "expression"
 ) -> Callable[[Message], Any]:
-    """Return what evaluates an expression; it raises whatever the expression does.
+    """Return a function that evaluates an expression, and raises whatever the expression does.
 
-    In Python ``msg.payload`` is ``msg["payload"]``, as it stands in function nodes.
+    In Python, ``msg.payload`` means ``msg["payload"]``, as in function nodes.
 
     Args:
         text: The expression.
-        language: What it is written in.
-        role: What errors call it.
+        language: Its language.
+        role: The term for it in error messages.
 
     Raises:
-        ExpressionError: The text does not parse, or names what is not there.
+        ExpressionError: It has a syntax error or uses an undefined name.
     """
     if language == "jsonata":
         return compile_jsonata(text)
@@ -60,7 +60,7 @@ _PROPERTY = " property"
 
 
 class _Properties(ast.NodeTransformer):
-    """Puts a call of `_property` in the place of every ``value.name``."""
+    """Replaces every ``value.name`` with a call of `_property`."""
 
     def visit_Attribute(self, node: ast.Attribute) -> ast.expr:
         self.generic_visit(node)
@@ -69,7 +69,7 @@ class _Properties(ast.NodeTransformer):
 
 
 def _property(value: Any, name: str) -> Any:
-    """Return what stands under a key; without such a key the attribute, such as a method."""
+    """Return the value of a key, or else the attribute of that name, such as a method."""
     if isinstance(value, Mapping) and name in value:
         return value[name]
     return getattr(value, name)

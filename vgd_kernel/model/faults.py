@@ -10,13 +10,13 @@ from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.node_names import display_name, name_and_type
 
 FaultKind = Literal["left-out", "not-started", "interrupted", "starting"]
-"""The node was left out of the run; could not start; worked and has stopped; is still starting."""
+"""Skipped, failed to start, stopped working, or still starting."""
 
 START_LIMIT_S = 30.0
 """A node that is still starting after this time counts as not started, until it is ready."""
 
 SOURCES_S = START_LIMIT_S + 5.0
-"""Longest wait of a client for the sources of a running deployment; a report takes a heartbeat."""
+"""How long a client waits for a deployment's sources. A report takes one more heartbeat."""
 
 _VERBS: dict[FaultKind, str] = {
     "left-out": "was skipped",
@@ -28,14 +28,14 @@ _VERBS: dict[FaultKind, str] = {
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """A node that does not work now.
+    """A node that is currently not working.
 
     Attributes:
-        node: Its id; empty for a fault of the whole flow.
-        type: Its type.
-        name: Its name; may be empty.
+        node: The node ID, or empty for a fault of the entire flow.
+        type: The node type.
+        name: The node name, which may be empty.
         kind: See `FaultKind`.
-        cause: Why, and what to do if that is known.
+        cause: The cause, and the remedy if it is known.
     """
 
     node: str
@@ -54,7 +54,6 @@ class Fault:
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Self:
-        """Read what `to_json` wrote."""
         return cls(data["node"], data["type"], data["name"], data["kind"], data["cause"])
 
     def to_json(self) -> dict[str, Any]:
@@ -63,7 +62,6 @@ class Fault:
         return {**fields, "text": str(self)}
 
     def __str__(self) -> str:
-        """Return the fault as a sentence."""
         cause = self.cause.strip().rstrip(".")
         if not self.node:
             return f"{cause}."
@@ -72,9 +70,9 @@ class Fault:
 
 
 def shown(status: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the JSON of a deployment or partition with the state and reason of its condition.
+    """Return the status of a deployment or partition for display, merged with its condition.
 
-    That is what people are shown. A server of release 0.2.0 has no conditions.
+    A server of release 0.2.0 reports no conditions.
     """
     return {"faults": [], **status, **status.get("condition", {})}
 

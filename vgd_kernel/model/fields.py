@@ -1,7 +1,7 @@
-"""Field types for node classes, as wide as what stands in real flow files.
+"""Field types for node classes that accept the loose values in real flow files.
 
-Node-RED's editor writes numbers as texts, leaves fields empty and lets ``${NAME}`` stand for an
-environment value anywhere; these types take all of that and say what else they saw.
+Node-RED's editor writes numbers as strings, leaves fields empty, and allows ``${NAME}`` for an
+environment variable anywhere. These types accept all of that and report anything else.
 """
 
 from __future__ import annotations
@@ -78,12 +78,12 @@ def _check_box(value: Any, handler: ValidatorFunctionWrapHandler, info: Validati
 
 
 def tolerant(info: ValidationInfo) -> bool:
-    """Tell whether a config is read to be run: what is wrong in it shows when it is used."""
+    """Return whether a config is being loaded for a run, where errors surface only on use."""
     return bool(info.context and info.context.get(TOLERANT))
 
 
 def checked(method: Callable[[ModelT], ModelT]) -> Any:
-    """Declare a check of a whole config (as ``model_validator(mode="after")``), not made to run."""
+    """Declare a model validator for the entire config, which is skipped when loading for a run."""
 
     def check(self: ModelT, info: ValidationInfo) -> ModelT:
         return self if tolerant(info) else method(self)
@@ -92,41 +92,41 @@ def checked(method: Callable[[ModelT], ModelT]) -> Any:
 
 
 def doubt(text: str) -> PydanticCustomError:
-    """Return the error of a check for what runs all the same: a warning."""
+    """Return a validation error that is only a warning, because the node still runs."""
     return PydanticCustomError(DOUBT, text)
 
 
 CheckBox = Annotated[bool, Strict(), WrapValidator(_check_box)]
-"""A check box: a check wants true or false, a run takes what JavaScript takes for true."""
+"""A checkbox. Validation requires a boolean, and a run uses JavaScript's truthiness."""
 
 AnyChoice = WrapValidator(_choice)
-"""Annotation of a ``Literal``: to run, every value is taken, and the node deals with it."""
+"""Annotates a ``Literal`` so that a run accepts any value and leaves it to the node."""
 
 
 Text = Annotated[str, BeforeValidator(_text)]
-"""A text; numbers, booleans and null of older files become texts."""
+"""A string. Numbers, booleans and null in older files are converted."""
 
 NumberText = Annotated[str, BeforeValidator(_number_text)]
-"""A number as text, as Node-RED's editor writes it; may be empty."""
+"""A number as a string, as Node-RED's editor writes it. May be empty."""
 
 PathText = Annotated[str, BeforeValidator(_path)]
 """A property path; may be empty."""
 
 
 Flag = Annotated[bool, BeforeValidator(truthy)]
-"""A check box; older files hold texts and null there, which count as JavaScript counts them."""
+"""A checkbox. Strings and null in older files follow JavaScript's truthiness."""
 
 
 def has_environment(text: str) -> bool:
-    """Tell whether a text is filled from the environment at start, so cannot be checked yet."""
+    """Return whether a string has an environment variable, so it cannot be checked yet."""
     return "${" in text or "$(" in text
 
 
 def check_input(value: Any, type: str, *, what: str = "value") -> None:
-    """Check a typed input without a run.
+    """Validate a typed input without a run.
 
     Raises:
-        ValueError: It is wrong for its type; pydantic turns it into a problem of the field.
+        ValueError: The value is invalid for its type. pydantic reports it for the field.
     """
     text = _text(value)
     if not isinstance(text, str) or (has_environment(text) and type != "jsonata"):
@@ -154,7 +154,7 @@ def field(ctx: Context, name: str) -> Iterator[None]:
 
 
 def number(text: str, default: float = 0.0) -> float:
-    """Return a number text as a float, the default when it is empty or no number."""
+    """Return a numeric string as a float, or the default if it is empty or not a number."""
     value = float(to_number(text)) if text.strip() else default
     return default if value != value else value
 
@@ -166,6 +166,6 @@ class Item(BaseModel):
 
     @model_serializer(mode="wrap")
     def _without_empty(self, handler: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Write only what is there: an absent key and null are different to Node-RED."""
+        """Omit None values, because Node-RED distinguishes a missing key from null."""
         dumped = cast("dict[str, Any]", handler(self))
         return {key: value for key, value in dumped.items() if value is not None}

@@ -1,10 +1,10 @@
-"""Writes a flow in the style of the file that it was read from.
+"""Writes a flow while preserving the formatting of the file that it was read from.
 
-What was not changed keeps its own bytes, what is new looks like what stands beside it. Node-RED
-writes one line or many; people and git add a byte order mark, other line ends, other indents. A
-file in our canonical form stays in it.
+Unchanged parts keep their bytes, and new parts are formatted like their neighbors. Node-RED writes
+one line or many, and editors and git add byte order marks, line endings and indentation. A file in
+canonical form stays canonical.
 
-Twin: ``labextension/src/model/fileStyle.ts``, with the same cases.
+The TypeScript counterpart, ``labextension/src/model/fileStyle.ts``, shares its test cases.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries
 
 _SPACE = " \t\r\n\ufeff"
 _CANONICAL = '[\n    {\n        "id": '
-"""What a flow in the canonical form begins with."""
+"""The start of a flow file in canonical form."""
 
 _EXACT = 2**53
-"""From here on a shared document, which holds floats, knows a whole number no more."""
+"""A shared document holds floats, so it cannot represent larger integers exactly."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Member:
-    """A value in an array or object of a JSON text; in an array ``start`` is ``value``."""
+    """The offsets of an object member or array item. For an item, ``start`` equals ``value``."""
 
     key: str
     start: int
@@ -38,7 +38,7 @@ class _Member:
 
 @dataclass(frozen=True, slots=True)
 class _Written:
-    """An entry of the file: its canonical text, by which it is compared, and where it stands."""
+    """An entry of the file, with its canonical text for comparison and its offsets."""
 
     entry: Entry
     text: str
@@ -48,7 +48,7 @@ class _Written:
 
 @dataclass(frozen=True, slots=True)
 class _Gaps:
-    """What stands between the parts of an object."""
+    """The whitespace and separators inside a JSON object."""
 
     open: str
     colon: str
@@ -56,7 +56,7 @@ class _Gaps:
     close: str
 
     def deeper(self) -> _Gaps:
-        """Return the gaps one level further in."""
+        """Return the separators for the next nesting level."""
         if "\n" not in self.open:
             return self
         unit = self.open[len(self.close) :] or "  "
@@ -64,14 +64,13 @@ class _Gaps:
 
 
 class FileStyle:
-    """The style of one file.
+    """The formatting of one flow file. A file that is not a flow gets the canonical form.
 
     Attributes:
-        source: Its text, as it was read.
+        source: The original text.
     """
 
     def __init__(self, source: str) -> None:
-        """Take the text of the file, as it was read; one that is no flow has no style."""
         self.source = source
         entries = _entries(source)
         self._canonical = not entries or (
@@ -158,7 +157,7 @@ def _start_of_flow(source: str) -> int:
 
 
 def _members(text: str, start: int) -> list[_Member]:
-    """Return the values of the array or object that begins at a place of a valid JSON text."""
+    """Return the members of the array or object that starts at an offset in valid JSON."""
     decode = json.JSONDecoder().raw_decode
     members = []
     at = _after_space(text, start + 1)
@@ -190,7 +189,7 @@ def _gaps(text: str, members: Sequence[_Member]) -> _Gaps:
 
 
 def _keys_like(old: Iterable[str], entry: Entry) -> list[str]:
-    """Return the keys in their old order; new ones stand where the canonical form has them."""
+    """Return the keys in their old order, with new ones at their canonical positions."""
     keys = [key for key in dict.fromkeys(old) if key in entry]
     for key in canonical_entry(dict.fromkeys(entry)):
         if key not in keys:
@@ -201,7 +200,7 @@ def _keys_like(old: Iterable[str], entry: Entry) -> list[str]:
 
 
 def _value_text(value: Any, gaps: _Gaps) -> str:
-    """Return a value of a field as the object around it is written: in one line, or indented."""
+    """Format a field's value like the enclosing object: on one line, or indented."""
     if isinstance(value, (list, tuple)):
         inner = gaps.deeper()
         return _joined("[", [_value_text(item, inner) for item in value], "]", inner)

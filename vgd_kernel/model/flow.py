@@ -1,11 +1,9 @@
-"""The flow document: Node-RED flow JSON, held without loss, changed by commands.
+"""The flow document: lossless Node-RED flow JSON with observable, reversible changes.
 
 A document is an ordered list of entries (``dict``), each with an ``id`` and a ``type``: tabs,
-groups, config nodes, nodes, subflows and whatever else stands there. Entries of unknown types
-and unknown fields are kept. Every change is a `Change` that has an inverse; observers get each
-one, so the canvas, undo and the Python objects share one log.
-
-Source of the format: Node-RED, "flows.json" (array of node objects with ``wires``).
+groups, config nodes, nodes and subflows. Unknown types and fields are preserved. Every change is a
+`Change` that has an inverse. Observers get each one, so the canvas, undo and the Python objects
+share one log.
 """
 
 from __future__ import annotations
@@ -61,10 +59,10 @@ def parse_entries(text: str) -> list[Entry]:
     """Return the entries of a flow file.
 
     Accepts the array of ``flows.json`` and the object ``{"flows": [...], "rev": ...}`` of
-    Node-RED's admin API. An empty text is an empty flow.
+    Node-RED's admin API. An empty string is an empty flow.
 
     Raises:
-        FlowSyntaxError: Says where the JSON breaks, or which entry lacks what.
+        FlowSyntaxError: The JSON or one of the entries is invalid.
     """
     text = text.removeprefix("\ufeff")
     if not text.strip():
@@ -89,7 +87,7 @@ def check_entries(data: Any) -> list[Entry]:
     """Return ``data`` as entries.
 
     Raises:
-        FlowSyntaxError: It is not a list of objects with distinct text ids and text types.
+        FlowSyntaxError: It is not a list of objects with unique string IDs and string types.
     """
     if not isinstance(data, list):
         saw, action = foreign_format(data) or (
@@ -121,7 +119,7 @@ def check_entries(data: Any) -> list[Entry]:
 
 
 def _are_plain(data: list[Any]) -> bool:
-    """Tell at a glance that nothing is wrong, which is what a deployment of many needs."""
+    """Return whether all entries are valid. This is the fast path for large documents."""
     if not set(map(type, data)) <= {dict}:
         return False
     try:
@@ -357,7 +355,7 @@ class FlowDocument:
 
 
 def _without(entry: Mapping[str, Any], id: str) -> dict[str, Any]:
-    """Return the fields of an entry that name an id, without it."""
+    """Return the fields of an entry that refer to an ID, with that ID removed."""
     fields: dict[str, Any] = {}
     wires = entry.get("wires")
     if isinstance(wires, list) and any(isinstance(t, list) and id in t for t in wires):

@@ -50,18 +50,18 @@ class FlowFolder(Protocol):
         """The working directory for code and child processes; see `for_code`."""
 
     def locate(self, name: str, access: Access = "read") -> str:
-        """Return the path to open for a name. Safe from any thread.
+        """Return the path to open for a name. Thread-safe.
 
-        A file that exists only where the flow's paths started before is used there, with a warning.
+        A file that exists only in the flow's former base folder is used there, with a warning.
 
         Raises:
-            FlowError: The name is relative, and the folder does not exist anymore.
+            FlowError: The name is relative, and the folder no longer exists.
         """
 
     def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> FlowFolder:
-        """Return the folder for code or a command that mentions some paths and opens them itself.
+        """Return the folder for code or a command that opens some paths itself.
 
-        If the paths exist only where they started before, that is its `directory`, with a warning.
+        If the paths exist only in the former base folder, that is its `directory`, with a warning.
 
         Args:
             paths: Strings in the code that may be paths.
@@ -164,7 +164,7 @@ def absolute_file(
 
 
 def own_file(service: Callable[[Any], Any], name: str, access: Access = "read") -> Path:
-    """Return the absolute path of the file that a node uses when its form names none.
+    """Return the absolute path of a node's default file, for when its form names none.
 
     It is in the flow's folder. If the sandbox has an output folder and does not allow that path, it
     is in the output folder, unless it is a database that the flow can already read where it is.

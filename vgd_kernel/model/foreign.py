@@ -22,7 +22,10 @@ _FORMATS = (
 
 
 def foreign_format(data: Any) -> tuple[str, str] | None:
-    """Return what JSON data is that is no flow, and what to do with it; None: not known."""
+    """Recognize another tool's export by its keys. Return its name and advice, or None.
+
+    The TypeScript counterpart, ``labextension/src/model/foreign.ts``, shares its test cases.
+    """
     if not isinstance(data, dict):
         return None
     inner = data.get("data")

@@ -1,8 +1,8 @@
-"""How the form of a node type shows its fields, beside what their Python types say.
+"""Form hints, which control how the editor shows the fields of a node type.
 
-A `Form` is a table of hints by field, named as in the flow file; ``rules.t`` is the field ``t`` of
-the items of ``rules``. `apply_form` writes them into the JSON Schema, under ``x-vgd``. The
-browser's twin is ``labextension/src/model/schema.ts``.
+A `Form` maps field names, as in the flow file, to hints. ``rules.t`` is the field ``t`` of the
+items of ``rules``. `apply_form` writes the hints into the JSON Schema, under ``x-vgd``. The browser
+reads them in ``labextension/src/model/schema.ts``.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ Form = Mapping[str, Hint]
 
 @dataclass(frozen=True, slots=True)
 class Browse:
-    """Says that a field holds a path, so that its form has a *Browse* button; see `NodeSpec`.
+    """Marks a field that holds a path, so that its form has a *Browse* button; see `NodeSpec`.
 
     Attributes:
         picks: A ``file``, a ``folder``, ``any`` of the two, or a file that may be ``new``.
@@ -48,36 +48,36 @@ def hint(
     """Return a hint for one field.
 
     Args:
-        title: In place of the field's own title.
-        description: In place of its own description.
-        labels: What a person reads for a value of a choice; "" is the empty value.
-        when: The field is shown only while each named neighbour has one of the values.
-        widget: How the value is edited:
-            ``hidden``; ``choice``: a text, chosen from the keys of ``labels``; ``checkbox``;
-            ``offered``: a text, typed or chosen from what `Node.choices` gives;
+        title: Overrides the field's title.
+        description: Overrides its description.
+        labels: The label of each choice. "" is the empty value.
+        when: Show the field only while each named sibling field has one of the values.
+        widget: The editor for the value:
+            ``hidden``; ``choice``: one of the keys of ``labels``; ``checkbox``;
+            ``offered``: a string, typed or chosen from `Node.choices`;
             ``arguments``: an object, with a form for the choice in the field ``of``; `Node.choices`
-            gives its schema as JSON, and the field ``fields`` keeps that;
-            ``collection``: as ``offered``, above what `Node.choices` gives for ``contents``;
+            returns its schema as JSON, which is stored in the field ``fields``;
+            ``collection``: like ``offered``, above the `Node.choices` for ``contents``;
             ``database``: JSON values for a preview; `Node.choices` gives ``tables``, ``preview``;
-            ``links``: ids of nodes of the types in ``types`` on any tab (``single``: one at most);
-            ``pairs``: an object of texts; ``env``: rows of environment values; ``texts``: a list
-            of texts; ``schedule``: an interval, or the crontab in the field ``crontab``; ``span``:
-            a time whose sign means something, with ``labels`` for ``zero``, ``more``, ``less``.
-            For types with a preview (`table_preview`): ``column``: the name of one; ``columns``: a
-            list of names, in the order of choosing; ``value``: a text, typed or chosen from the
-            column that the neighbour ``of`` names; ``values``: a list of such texts;
-            ``expression``: one line, with completion; ``guessed``: a text that is guessed while it
-            is empty, typed or chosen from ``labels`` and what the preview offers; ``file``: a path;
-            ``sender``: the id of a node that is wired to this one, or any text.
-        section: Fields of a section stand together under its name and can be folded.
-        half: Two such fields stand side by side.
-        more: Further keys for the widget. ``type``: type of a typed input that names none.
-            ``typesBy``: ``{"field": F, "types": {VALUE: [TYPE, ...]}}``, other types while the
-            neighbour F has a value. ``aliases``: values that mean another one. ``rows``: fields
-            of the whole node that a row takes while it has no value itself. ``complete``: what to
-            complete in code beside its language (``mustache``). ``table``: whose columns are
-            offered: a name of ``input_tables``, or ``result``. ``types``: only columns of these
-            (``number``, ``text``, ``date``, ``boolean``). ``empty``: what no choice means.
+            ``links``: IDs of nodes of the types in ``types`` on any tab (``single``: at most one);
+            ``pairs``: an object of strings; ``env``: environment variables; ``texts``: a list of
+            strings; ``schedule``: an interval, or the crontab in the field ``crontab``; ``span``:
+            a signed duration, with ``labels`` for ``zero``, ``more`` and ``less``.
+            For types with a table preview: ``column``: a column name; ``columns``: a list of
+            names, in selection order; ``value``: a string, typed or chosen from the column in the
+            sibling field ``of``; ``values``: a list of those; ``expression``: one line, with
+            completion; ``guessed``: a string that is detected if empty, typed or chosen from
+            ``labels`` and the preview's suggestions; ``file``: a path;
+            ``sender``: the ID of a node that is wired to this one, or any string.
+        section: Fields with the same section are grouped under a collapsible heading.
+        half: Two such fields share a row.
+        more: Further keys for the widget. ``type``: the default type of a typed input.
+            ``typesBy``: ``{"field": F, "types": {VALUE: [TYPE, ...]}}``, the types to offer while
+            the sibling F has a value. ``aliases``: values that mean another one. ``rows``: node
+            fields that a row inherits while it has no value. ``complete``: extra completions in
+            code (``mustache``). ``table``: the source of the offered columns, a name from
+            ``input_tables`` or ``result``. ``types``: offer only columns of these types
+            (``number``, ``text``, ``date``, ``boolean``). ``empty``: the meaning of no selection.
             ``writes``: the file is written, not read.
     """
     found: dict[str, Any] = dict(more)

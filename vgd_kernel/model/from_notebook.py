@@ -1,10 +1,10 @@
-"""A notebook as a flow: its tagged cells are nodes, wired by the variables they read and write.
+"""Converts a notebook to a flow whose nodes are wired by the variables that cells share.
 
-A tagged cell begins a node that has its tag as name; cells without a tag belong to the node before
-them, those at the beginning to one called ``start``. Where no cell has a tag of its own, each is a
-node with the heading above it as name. The cell tagged ``parameters`` becomes the environment of
-the tab. Imports, functions and classes are repeated in the nodes that use them; variables travel in
-``msg.payload``. What a cell shows by its last line stands below its node.
+A tagged cell starts a node named after its tag. Untagged cells join the previous node, or one
+called ``start``. If no cell is tagged, each becomes a node named after the heading above it. The
+cell tagged ``parameters`` becomes the tab's environment. Imports, functions and classes are
+repeated in the nodes that use them, and variables are passed in ``msg.payload``. The value of a
+cell's last line is displayed below its node.
 """
 
 from __future__ import annotations
@@ -25,25 +25,24 @@ from vgd_kernel.model.registry import installed
 
 PARAMETERS = "parameters"
 BEGIN, END = "# %% ", "# %%"
-"""Lines around the text of the cells in the code of a node; what stands outside is made anew."""
+"""The lines that enclose the cells in a node's code. Everything outside is generated."""
 
 SHOWN = re.compile(r"(display\(.*|\))  # %%")
-"""Lines around the expression at the end of a cell, whose value a notebook shows, and the line that
-shows what Matplotlib has drawn."""
+"""Matches the generated lines that display a cell's last expression or a Matplotlib figure."""
 
 HIDDEN = "#: "
-"""Before imports of everything (``import *``), which a function cannot have."""
+"""Comments out ``import *``, which is not allowed in a function."""
 
 STEP_Y = 190.0
-"""From row to row: what a cell shows has room below its node."""
+"""The row spacing, which leaves room for a cell's output below its node."""
 
 MOST_CHARACTERS = 40
-"""Of a name that is taken from a heading or a comment."""
+"""The maximum length of a name taken from a heading or a comment."""
 
 _HEADING = re.compile(r"^#+ +(.+)$", re.MULTILINE)
 _STARS = re.compile(r"^(from \S+ import \*)", re.MULTILINE)
 _TOOLS = re.compile(r"(hide|remove|skip|raises|nbval|jp|injected|papermill)[-_]|scrolled$|auto")
-"""Tags that tell tools something, and name no node."""
+"""Matches tags that are meant for other tools and do not name a node."""
 _DROPPED = re.compile(r"\s*([%!?].*|.*\?)$")
 _PYPLOT = re.compile(r"^\s*(?:import matplotlib\.|from matplotlib import )pyplot as (\w+)", re.M)
 _TIMED = re.compile(r"(\s*)%(?:time|timeit|prun)\s+")
@@ -52,15 +51,15 @@ _PYTHON_CELLS = ("%%time", "%%timeit", "%%capture", "%%prun")
 
 @dataclass(slots=True)
 class _Unit:
-    """Cells that become a node.
+    """The cells that become one node.
 
     Attributes:
-        name: Of the node.
-        cells: Their texts.
-        names: What it reads and writes.
-        needs: Definitions of before that it uses, by their order.
-        takes: Name of a variable to the unit that hands it on.
-        gives: Variables that others take of it.
+        name: The node name.
+        cells: The source of each cell.
+        names: The names that it reads and writes.
+        needs: The earlier definitions that it uses, by their order.
+        takes: For each input variable, the index of the unit that passes it.
+        gives: The variables that it passes to other units.
     """
 
     name: str
@@ -72,19 +71,18 @@ class _Unit:
 
     @property
     def source(self) -> str:
-        """Text of all cells."""
         return "\n\n".join(self.cells)
 
 
 def flow_of(notebook: Mapping[str, Any], name: str) -> list[Entry]:
-    """Return the entries of the flow that does what a notebook does.
+    """Return the entries of a flow that is equivalent to a notebook.
 
     Args:
         notebook: The notebook as JSON.
-        name: Name of the tab.
+        name: The tab's label.
 
     Raises:
-        FlowSyntaxError: A cell is no Python; names it.
+        FlowSyntaxError: A cell is not valid Python.
     """
     environment, units = _units(notebook["cells"])
     everything: list[str] = []
@@ -148,10 +146,10 @@ def _tag(cell: Mapping[str, Any]) -> str:
 
 
 def _clean(source: str, number: int) -> str:
-    """Return the Python of a cell without what only a notebook understands.
+    """Return the code of a cell without magics and shell commands.
 
     Raises:
-        FlowSyntaxError: The rest is no Python.
+        FlowSyntaxError: The rest is not valid Python.
     """
     first, _, rest = source.partition("\n")
     if first.startswith("%%"):
@@ -174,7 +172,7 @@ def _clean(source: str, number: int) -> str:
 
 
 def _environment(source: str) -> list[dict[str, Any]] | None:
-    """Return the values of a parameters cell for a tab; None when one is no plain value."""
+    """Return a parameters cell as environment variables, or None if one is not a literal."""
     pairs = []
     for statement in parse_python(source).body:
         match statement:
@@ -199,7 +197,7 @@ def _parameters(environment: Iterable[Mapping[str, Any]]) -> _Unit:
 
 
 def _resolve(units: Sequence[_Unit], number: int, owners: Mapping[str, int | Definition]) -> None:
-    """Find where a unit has what it reads from: definitions, and units before it."""
+    """Find the definitions and earlier units that provide the names a unit reads."""
     unit = units[number]
     waiting, seen = [*unit.names.reads], set(unit.names.definitions)
     for definition in unit.names.definitions.values():
@@ -224,7 +222,7 @@ def _resolve(units: Sequence[_Unit], number: int, owners: Mapping[str, int | Def
 
 
 def _before(units: Sequence[_Unit], number: int) -> set[int]:
-    """Return all units that a unit has something from, at any distance."""
+    """Return all direct and indirect upstream units of a unit."""
     found: set[int] = set()
     waiting = [*units[number].takes.values()]
     while waiting:
@@ -238,7 +236,7 @@ def _before(units: Sequence[_Unit], number: int) -> set[int]:
 def _hand_on(
     units: Sequence[_Unit], number: int, name: str, source: int, near: Iterable[int]
 ) -> None:
-    """Have a variable come to a unit from the nearest one that has it, or can pass it on."""
+    """Route a variable to a unit through the nearest unit that has it or can forward it."""
     way = next(each for each in sorted(near) if each == source or source in _before(units, each))
     units[number].takes[name] = way
     units[way].gives.add(name)
@@ -296,7 +294,7 @@ def _code(unit: _Unit, units: Sequence[_Unit], everything: Iterable[str], *, joi
     cells = "\n\n".join(_showing(cell, drawing) for cell in unit.cells)
     lines += [f"{BEGIN}{unit.name}", _STARS.sub(rf"{HIDDEN}\1", cells), END]
     values = ", ".join(f"{name!r}: {name}" for name in sorted(unit.gives))
-    if not unit.gives:  # the last one shows what it has; a loop or a branch may have left some out
+    if not unit.gives:  # a final node outputs its variables, which may not all be set
         shown = sorted(name for name in unit.names.writes if not name.startswith("_"))
         values = f"name: value for name, value in locals().items() if name in {shown!r}"
     lines.append(f'msg["topic"] = {_key(units, units.index(unit))!r}')
@@ -305,11 +303,9 @@ def _code(unit: _Unit, units: Sequence[_Unit], everything: Iterable[str], *, joi
 
 
 def _showing(cell: str, drawing: str) -> str:
-    """Return the text of a cell with what shows the value of its last line, and what it has drawn.
+    """Return a cell's source with calls that display its last expression and its figure.
 
-    Args:
-        cell: The text.
-        drawing: The name that the notebook has for ``matplotlib.pyplot``; empty when it has none.
+    ``drawing`` is the notebook's name for ``matplotlib.pyplot``, or empty if it has none.
     """
     draws = drawing and re.search(rf"\b{drawing}\.", cell)
     drawn = [f"display({drawing})  # %%"] if draws else []
@@ -327,7 +323,7 @@ def _showing(cell: str, drawing: str) -> str:
 
 
 def _key(units: Sequence[_Unit], number: int) -> str:
-    """Return what tells a unit's message from others where they are joined."""
+    """Return the unique topic that identifies a unit's message in a join."""
     name = units[number].name
     same = sum(unit.name == name for unit in units[:number])
     return f"{name} {same + 1}" if same else name

@@ -1,22 +1,22 @@
-"""A Python function as a node type: its signature is the form, its docstring the help.
+"""Turns a Python function into a node type, with its signature as the form.
 
     @function_node(category="function")
     def scale(payload: float, factor: float = 2.0) -> float:
         '''Multiplies the payload.'''
         return payload * factor
 
-The first parameter gets the message when it is called ``msg``, else the payload; what is returned
-is the message, or the payload of the message that goes on. ``None`` sends nothing. A parameter
-``ctx`` gets the node's context. All others are fields of the form. The function may be ``async``;
-a generator sends each value that it yields as a message of its own. The annotations of payload and
-result are the types of the ports: a wire that brings something else is an error of the flow.
+If the first parameter is named ``msg``, the function takes and returns the message. Otherwise it
+takes and returns the payload. ``None`` sends nothing. A parameter ``ctx`` gets the node's context,
+all others are form fields, and the docstring is the help. The function may be ``async``, and a
+generator sends each value as a separate message. The annotations of the payload and the result are
+the port types, so a wire that carries another type is an error.
 
-``function_node(run_in="process")`` lets it work beside the flow, in a thread, in a process or on
-the Dask cluster, and each node can say otherwise in its form. An ``async`` function, and one that
-takes ``ctx``, stays with the flow.
+``function_node(run_in="process")`` runs it in a thread, in a process or on the Dask cluster, and
+each node can override that in its form. An ``async`` function, or one that takes ``ctx``, always
+runs on the event loop.
 
-The decorator gives the class; in a package that is named in the entry-point group ``vgd.nodes``
-it is found like every other node.
+The decorator returns the class. In a package of the entry-point group ``vgd.nodes``, it is
+discovered like any other node.
 """
 
 from __future__ import annotations
@@ -49,14 +49,14 @@ MESSAGE, CONTEXT = "msg", "ctx"
 """Names of parameters that get the message and the node's context."""
 
 ARGUMENTS = "_arguments"
-"""Property in which a *tool* node brings values for the `FunctionNode.open_fields`."""
+"""The property in which a *tool* node passes values for `FunctionNode.open_fields`."""
 
 _EMPTY: dict[Any, Any] = {str: "", int: 0, float: 0.0, bool: False, list: [], dict: {}}
 
 
 @dataclass(frozen=True, slots=True)
 class _Work:
-    """A function with its fields, as it travels: by its name where that can be imported."""
+    """A picklable function with its field values. An importable function is sent by name."""
 
     function: Callable[..., Any] | None
     module: str
@@ -64,7 +64,7 @@ class _Work:
     fields: dict[str, Any] = field(default_factory=dict)
 
     def __call__(self, taken: tuple[Any, dict[str, Any]]) -> Any:
-        """Return the result for a value and arguments; all values of a generator at once."""
+        """Call the function. The values of a generator are returned as a list."""
         value, arguments = taken
         function = self.function
         if function is None:
@@ -88,7 +88,7 @@ class FunctionNode(Node):
     run_in: RunIn = run_in_field()
 
     def __new__(cls, *call: Any, **_: Any) -> Self:
-        """Make a config; a call like that of the function is refused."""
+        """Reject positional arguments, which suggest a call of the original function."""
         if call:
             name = cls.function.__name__
             raise TypeError(
@@ -196,7 +196,7 @@ class FunctionNode(Node):
 
 
 Made = type[FunctionNode]
-"""The class that is made of a function."""
+"""The class that `function_node` creates."""
 
 
 @overload
@@ -274,7 +274,7 @@ def _make(function: Callable[..., Any], spec: NodeSpec) -> Made:
         if item.name != CONTEXT
     }
     wants_context = any(item.name == CONTEXT for item in others)
-    form = dict.fromkeys(fields, hint())  # so where it runs comes last
+    form = dict.fromkeys(fields, hint())  # so that run_in comes last
     fields["run_in"] = _choice(function, spec, taken="run_in" in fields, bound=wants_context)
     made = create_model(
         "".join(part.capitalize() for part in function.__name__.split("_")) or "Function",
@@ -293,7 +293,7 @@ def _make(function: Callable[..., Any], spec: NodeSpec) -> Made:
 
 
 def _annotations(function: Callable[..., Any]) -> dict[str, Any]:
-    """Return the annotations, without those by names that only type checkers import."""
+    """Return the annotations, except those with names that only type checkers import."""
     found: dict[str, Any] = {}
     for name, written in annotations_of(function).items():
         one = SimpleNamespace(__annotations__={name: written})
@@ -303,7 +303,7 @@ def _annotations(function: Callable[..., Any]) -> dict[str, Any]:
 
 
 def _with_types(spec: NodeSpec, taken: Any, returned: Any, first: str) -> NodeSpec:
-    """Return the facts with the types that the annotations tell of the payload."""
+    """Return the spec with the payload types from the annotations."""
     if first == MESSAGE:
         return spec
     accepts, gives = annotated_types(taken), sent_types(returned) if spec.outputs == 1 else ()
@@ -320,7 +320,7 @@ def _with_types(spec: NodeSpec, taken: Any, returned: Any, first: str) -> NodeSp
 def _choice(
     function: Callable[..., Any], spec: NodeSpec, *, taken: bool, bound: bool
 ) -> tuple[Any, Any]:
-    """Return the field for where a function runs; there is no choice when it needs the loop."""
+    """Return the ``run_in`` field, which is hidden if the function needs the event loop."""
     if taken:
         raise TypeError(
             f"{function.__name__} has a parameter named run_in, which is reserved for selecting "
@@ -347,7 +347,7 @@ def _descriptions(docstring: str) -> dict[str, str]:
 
 
 def _field(parameter: inspect.Parameter, hint: Any, description: str | None) -> tuple[Any, Any]:
-    """Return the type and the declaration of a field; what has no default gets an empty value."""
+    """Return the type and declaration of a field. Without a default, it gets an empty value."""
     default = parameter.default
     if default is inspect.Parameter.empty:
         origin = get_origin(hint) or hint

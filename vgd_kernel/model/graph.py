@@ -1,8 +1,8 @@
-"""What is wrong with a flow: every finding, without starting anything.
+"""Validates a flow and lists all its problems, without starting anything.
 
-`check` is what ``vgd check``, the canvas and the server ask before a start. An error concerns a
-node, a wire or a test case: that is left out and the rest runs, as half-finished nodes are part of
-every day. Who wants all or nothing says ``strict``.
+``vgd check``, the canvas and the server call `check` before a start. An error concerns one node,
+wire or test case, which is skipped while the rest runs, because unfinished nodes are common. With
+``strict``, any error prevents the start.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from vgd_kernel.model.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.wiring import is_structural, wires_of
 
 REST_RUNS = "The node is skipped and the rest of the flow runs"
-"""What a problem's action may say; it holds only if the flow starts."""
+"""A phrase in a problem's action, which is replaced if the flow does not start."""
 
 CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
     check_links,
@@ -51,11 +51,11 @@ CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
     check_pins,
     check_cuts,
 )
-"""What looks at the flow as a whole, in the order of its findings."""
+"""The checks of the flow as a whole, in the order in which their problems are reported."""
 
 
 def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
-    """Return the finding for an entry whose type is not installed; names its package if known."""
+    """Return the problem for a type that is not installed, with its package if known."""
     if failure := registry.failure(str(entry["type"])):
         return Problem(
             severity="error",
@@ -98,7 +98,7 @@ def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
 
 
 def missing_target(entry: Mapping[str, Any], port: int, target: str) -> Problem:
-    """Return the finding for a wire whose end is not in the flow; Node-RED drops it silently."""
+    """Return the problem for a wire to a missing node, which Node-RED drops silently."""
     return Problem(
         severity="warning",
         node=str(entry["id"]),
@@ -114,12 +114,12 @@ def missing_target(entry: Mapping[str, Any], port: int, target: str) -> Problem:
 def check(
     document: FlowDocument, registry: Registry, service: FindService | None = None
 ) -> tuple[Problem, ...]:
-    """Return every finding about a flow: node by node, then about the flow as a whole.
+    """Return all problems of a flow: first those of each node, then those of the entire flow.
 
     Args:
         document: The flow.
         registry: The node types.
-        service: Gives nodes what they need to examine their code; left out, that is not done.
+        service: Provides the services with which nodes check their code. If None, that is skipped.
     """
     problems: list[Problem] = []
     configs: dict[str, Node] = {}
@@ -145,7 +145,7 @@ def check(
 
 
 def _placed(problem: Problem, document: FlowDocument) -> Problem:
-    """Return a finding with the name of the node and its tab, as a person knows them."""
+    """Return a problem with the names of its node and tab."""
     entry = document.entry(problem.node) if problem.node in document else {}
     tab = str(entry.get("z") or "")
     home = document.entry(tab) if tab in document else {}
@@ -154,14 +154,10 @@ def _placed(problem: Problem, document: FlowDocument) -> Problem:
 
 
 def refuse(problems: Iterable[Problem], *, strict: bool = False) -> None:
-    """Raise when the findings keep a flow from starting.
-
-    Args:
-        problems: The findings of `check`.
-        strict: Whether any error does; else none does, and what it concerns is left out.
+    """Raise if the problems prevent a flow from starting, which requires ``strict``.
 
     Raises:
-        FlowInvalidError: Carries all findings.
+        FlowInvalidError: Carries all problems.
     """
     found = tuple(problems)
     if strict and any(problem.severity == "error" for problem in found):
@@ -169,7 +165,7 @@ def refuse(problems: Iterable[Problem], *, strict: bool = False) -> None:
 
 
 def _not_started(problem: Problem) -> Problem:
-    """Return a finding that says what became of the flow where nothing may be left out."""
+    """Reword a problem to say that the flow was not started."""
     said = problem.action.replace(REST_RUNS, "The flow was not started")
     return replace(problem, action=said)
 
@@ -217,9 +213,9 @@ def _check_wires(entry: Mapping[str, Any], document: FlowDocument) -> Iterator[P
 
 
 def _check_tabs(document: FlowDocument) -> Iterator[Problem]:
-    """Yield a finding for each tab that nodes stand on and that is not there.
+    """Yield a warning for each missing tab that nodes refer to.
 
-    A flow without any tab is a part of one, as the editor's export of a selection gives it.
+    A flow without any tab is accepted, because the editor exports a selection that way.
     """
     if all(entry["type"] != "tab" for entry in document):
         return

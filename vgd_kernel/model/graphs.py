@@ -17,7 +17,7 @@ from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.model.type_names import RESERVED
 
 DONE = -1
-"""In place of a port: the step is done with a message."""
+"""A port number that means that the step has finished with a message."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ class GraphShape:
         return tuple(dict.fromkeys(target for port in self.edges[id] for target in port))
 
     def forward_sources(self) -> dict[str, set[str]]:
-        """Return the nodes that lead to each node, the edges that close a loop left out."""
+        """Return the predecessors of each node, ignoring back edges."""
         sources: dict[str, set[str]] = {id: set() for id in self.edges}
         path, seen = {self.start: iter(self.targets(self.start))}, {self.start}
         while path:
@@ -54,7 +54,7 @@ class GraphShape:
 
 
 class StepReports(Protocol):
-    """What the start of a graph shares with the hidden nodes behind its steps."""
+    """The object that a graph's start node shares with the hidden nodes after its steps."""
 
     def report(self, step: str, port: int, msg: Message) -> None:
         """Take a message that a step has sent, or is `DONE` with."""

@@ -1,7 +1,7 @@
-"""The guard: what a node asks before it opens a file or makes a connection.
+"""The guard, which a node consults before it opens a file or a connection.
 
-A node gets it from `guard_of`; `vgd_kernel.model.folders.file_locator` asks it for every path. The
-`Guard` here allows everything. That of a sandboxed flow is `vgd_kernel.engine.guard.PolicyGuard`.
+A node gets it from `guard_of`, and `vgd_kernel.model.folders.file_locator` checks every path with
+it. The base `Guard` allows everything. A sandboxed flow has `vgd_kernel.engine.guard.PolicyGuard`.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _PORTS = {"http": 80, "ws": 80, "https": 443, "wss": 443, "mqtt": 1883, "mqtts":
 
 @dataclass(frozen=True, slots=True)
 class Reach:
-    """What the fields of a node name; messages may name more.
+    """The paths and hosts in the fields of a node. Messages may name more.
 
     Attributes:
         read: Paths that it reads, as they were typed.
@@ -65,12 +65,12 @@ class Guard:
         """
 
     def check_url(self, url: object) -> None:
-        """Do `check_host` for the host of a URL; one without a valid host is refused."""
+        """Call `check_host` for a URL. A URL without a valid host is rejected."""
         if self.is_active:
             self.check_host(*host_of(str(url)))
 
     def check_request(self, request: Any) -> None:
-        """Do `check_url` as a request hook of httpx, which calls it for redirects too."""
+        """Call `check_url` as an httpx request hook, which also runs for redirects."""
         self.check_url(request.url)
 
     @property
@@ -79,7 +79,7 @@ class Guard:
         return ""
 
     def under(self, policy: Policy) -> Guard:
-        """Return the guard for code with a policy of its own, which no allowed type lifts."""
+        """Return the guard for code with its own policy, which applies even to allowed types."""
         return self
 
 

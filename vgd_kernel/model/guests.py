@@ -1,8 +1,8 @@
-"""Nodes that another runtime plays: Node-RED's community nodes, in Node.js.
+"""Protocols for running Node-RED's community nodes (*guests*) in Node.js.
 
-Such a *guest* has no class in any Python package; a `GuestTypes` makes one of what the package's
-own files say. A `Host` runs the guests of a run, and the core nodes around them (`engine.islands`).
-The engine tells it when nodes have started or stopped, and which wires somebody watches.
+A guest has no Python class, so `GuestTypes` generates one from the files of its npm package. A
+`Host` runs the guests of a run and the core nodes around them (`engine.islands`). The engine
+notifies it when nodes start or stop, and of which wires are observed.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ from vgd_kernel.model.platform_context import PlatformContext
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """Where a guest's type comes from.
+    """The npm package and files that define a community node type.
 
     Attributes:
-        name: Of the npm package.
-        version: Of the package.
-        folder: Where the package lies.
-        set: Key of the type's file under ``node-red.nodes`` of ``package.json``.
-        html: File of its form.
-        icon: As the form names it: ``timer.svg``, ``font-awesome/fa-clock-o``.
-        icon_url: The icon as a data URL, where the package has it; else empty.
-        credential_labels: The name of each credential that its form labels, with that label.
+        name: The package name.
+        version: The package version.
+        folder: The package's folder.
+        set: The key of the type's file under ``node-red.nodes`` in ``package.json``.
+        html: The file with its form.
+        icon: The icon's name in the form: ``timer.svg``, ``font-awesome/fa-clock-o``.
+        icon_url: The icon as a data URL, or empty if the package does not contain it.
+        credential_labels: The name and label of each credential that the form labels.
     """
 
     name: str
@@ -52,7 +52,7 @@ class NodeRedDemand:
     """A service of runs whose settings need Node-RED's runtime for some core nodes.
 
     Attributes:
-        reason: Returns a sentence that says why the tab of a node must run there; else nothing.
+        reason: Returns a sentence that says why a node's tab must run there, or an empty string.
     """
 
     reason: Callable[[Entry], str]
@@ -74,7 +74,7 @@ class StandingPackages:
 
 
 class Interest(IntEnum):
-    """What the run wants of a port in a host: each level includes those before it."""
+    """The detail in which a host reports a port. Each level includes the previous ones."""
 
     COUNTS = 0
     SAMPLES = 1
@@ -85,15 +85,15 @@ class Interest(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Watching:
-    """What a host must report.
+    """The events that a host must report.
 
     Attributes:
-        ports: For each hosted node, its input without a wire and then its outputs.
-        heard: The nodes whose completions somebody hears.
+        ports: The levels of each hosted node: first for input without a wire, then for its outputs.
+        heard: The nodes whose completions have a listener.
         is_stepping: Hooks, traces or checkpoints need every message to pass through the run.
         is_durable: Contexts must be saved before a message counts as handled.
         is_status_heard: The run has a status node.
-        is_shown: A canvas or a notebook shows the run, so reports should not wait long.
+        is_shown: A canvas or a notebook shows the run, so reports should be prompt.
     """
 
     ports: Mapping[str, list[Interest]]
@@ -105,23 +105,23 @@ class Watching:
 
 
 class LentContexts(Protocol):
-    """The contexts of a run, as one process of a host has them."""
+    """The context stores of a run while they are lent to one host process."""
 
     def handlers(self) -> Mapping[str, Callable[..., Any]]:
-        """Return what answers the process, by name."""
+        """Return the handlers for the process's requests, by name."""
 
     def save(self, name: str, scope: str, key: str, value: Any) -> None:
-        """Take a value of the process for the store with a name."""
+        """Save a value from the process in the named store."""
 
     def close(self) -> None:
-        """Take note that the process is gone."""
+        """Record that the process has exited."""
 
 
 class RunView(Protocol):
-    """What a host sees of its run."""
+    """The interface through which a host accesses its run."""
 
     def entries(self) -> Mapping[str, Entry]:
-        """Return the nodes that run: subflows expanded, environment values put in, live wires.
+        """Return the running nodes, with subflows and variables expanded, and current wires.
 
         Config nodes have no ``wires``. Hosted core nodes have the defaults of omitted fields.
         """
@@ -150,12 +150,12 @@ class RunView(Protocol):
     def lend_contexts(
         self, recall: Callable[..., None], remove: Callable[[str, str], None]
     ) -> LentContexts:
-        """Lend the contexts to a process.
+        """Lend the context stores to a process.
 
         Args:
-            recall: Returns when the process has saved all values; given a store and a scope, those
-                of that scope; given also a key, when it has handed that over.
-            remove: Tells the process that a scope of a store is gone.
+            recall: Blocks until the process has saved all values, or those of a given store and
+                scope. Given a key too, it blocks until the process has handed that key back.
+            remove: Notifies the process that a scope of a store was removed.
         """
 
     def watching(self) -> Watching:
@@ -165,7 +165,7 @@ class RunView(Protocol):
         """Count messages that the host has delivered itself; port -1 is an input without a wire."""
 
     def resume_parts(self, id: str, msg: Message, counts: dict[int, int]) -> None:
-        """Number what a node sends next for an input by the counts of one delivery."""
+        """Continue numbering a node's outputs for an input from one delivery's counts."""
 
     def deliver(self, sender: str, id: str, msg: Message) -> None:
         """Queue a message for a node; the host counts it."""
@@ -174,7 +174,7 @@ class RunView(Protocol):
         """Let Python's version of a hosted core node handle a message."""
 
     def env(self, container: str, group: str, name: str) -> Any:
-        """Return the environment value that nodes see in a container or a group of it."""
+        """Return an environment variable as seen in a container or one of its groups."""
 
     def report_loading(self, id: str, text: str) -> None:
         """Report that a guest is not started in its host yet, and what it waits for."""
@@ -190,36 +190,36 @@ class RunView(Protocol):
 
 
 class Host(Protocol):
-    """Plays the guests of one run."""
+    """Runs the community nodes of one run."""
 
     def admit(self, node: Node | None, ctx: PlatformContext) -> Receive | None:
-        """Take a node that starts, as `Node.start` does; None is a subflow instance."""
+        """Start a node in the host, as `Node.start` does. None is a subflow instance."""
 
     def changed(self) -> None:
-        """Take note that the run has started, or has taken another document."""
+        """Called when the run has started or has switched to another document."""
 
     def watching_changed(self) -> None:
-        """Take note that `RunView.watching` may have changed."""
+        """Called when `RunView.watching` may have changed."""
 
     async def wait_started(self) -> None:
-        """Wait until it has started the nodes that it has taken, or has failed to."""
+        """Wait until the admitted nodes have started or failed."""
 
     async def is_idle(self) -> bool:
-        """Tell whether none of its nodes works on a message; brings the counts up to date."""
+        """Update the counts, and return whether no hosted node is handling a message."""
 
     async def ask_admin(self, method: str, path: str, body: str = "", type: str = "") -> Any:
         """Answer a request of a node's original form with the admin routes of packages."""
 
     async def close(self) -> None:
-        """End, in bounded time: the run stops."""
+        """Stop the host within a bounded time."""
 
 
 class Guest(NodeWithCredentials):
-    """Base of the classes that are made for guests.
+    """Base class of the generated classes of community nodes.
 
     Attributes:
         origin: Its package.
-        needed_credentials: Those that its form does not let a person leave out.
+        needed_credentials: The credentials that its form requires.
     """
 
     origin: ClassVar[Origin]
@@ -227,24 +227,24 @@ class Guest(NodeWithCredentials):
     defers_done: ClassVar[bool] = True
 
     def makes_parts(self) -> Literal["stream"]:
-        """Say that it may send any number of messages for one input."""
+        """A community node may send any number of messages for one input."""
         return "stream"
 
     def is_source(self) -> bool:
-        """Say yes: a button of a dashboard has an input, and sends when nothing has come."""
+        """Always true: a dashboard button has an input, but also sends on its own."""
         return True
 
 
 class GuestTypes(Protocol):
-    """Node types of packages that may come and go while the process runs."""
+    """Community node types, whose packages can be installed and removed at run time."""
 
     @property
     def classes(self) -> Mapping[str, type[Node]]:
-        """Type name to class, as of now."""
+        """The current classes, by type name."""
 
     @property
     def broken(self) -> Mapping[str, str]:
-        """Package to why its types are not known."""
+        """The load error of each package whose types are unknown."""
 
     def versions(self) -> Mapping[str, str]:
         """Return the version of each package."""
@@ -253,10 +253,10 @@ class GuestTypes(Protocol):
         """Return these types together with those of a flow's folder; see `Registry.in_folder`."""
 
     def can_run(self) -> bool:
-        """Tell whether their runtime is there, or can be had."""
+        """Return whether their runtime is installed or can be installed."""
 
     def host(self, view: RunView) -> Host:
-        """Return what runs these types in a run."""
+        """Return the host that runs these types in a run."""
 
     def bring(self, name: str, version: str) -> None:
         """Install a package; blocks.

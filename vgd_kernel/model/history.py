@@ -1,4 +1,4 @@
-"""How much run history a flow keeps.
+"""The run history settings of a flow.
 
 A tab sets this under its ``vgd`` key, which Node-RED ignores:
 

@@ -1,4 +1,4 @@
-"""What nodes use to hold messages that must survive a restart."""
+"""Helpers for nodes that buffer messages which must survive a restart."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _UNSAVED = ":unsaved"
 
 
 class Deliveries(Protocol):
-    """What nodes see of `vgd_kernel.engine.custody`.
+    """The interface of `vgd_kernel.engine.custody` for nodes.
 
     Attributes:
         is_available: The run is a deployment's, whose sources can wait for acknowledgements.
@@ -36,7 +36,7 @@ class Deliveries(Protocol):
         """Tell whether a message id was delivered recently, and remember it."""
 
     def refuse(self, node: str, msg: Message) -> None:
-        """Take a message for a node that did not start."""
+        """Handle a message for a node that did not start."""
 
     def is_stopping(self, node: str) -> bool:
         """Tell whether a node is being stopped."""
@@ -75,13 +75,13 @@ class Backlog:
     head: Callable[[], Iterable[Any]] = tuple
 
     def __call__(self) -> Iterator[Any]:
-        """Yield all pieces."""
+        """Yield all items as plain data."""
         yield from self.head()
         yield from map(self.to_piece, self.items())
 
 
 def message_in(piece: Any) -> Message | None:
-    """Return the input message that a held piece stands for, if it is a single one."""
+    """Return the input message of a stored item, if it is a single message."""
     if not isinstance(piece, dict) or "places" in piece:  # a partial group of a join
         return None
     found = piece if "_msgid" in piece else piece.get("came", piece.get("msg"))
@@ -89,20 +89,20 @@ def message_in(piece: Any) -> Message | None:
 
 
 def group_in(piece: Any) -> Message | None:
-    """Return the incomplete group of a join as one message, if a held piece is one."""
+    """Return a stored incomplete group of a join as one message, or None for other items."""
     if not isinstance(piece, dict) or "places" not in piece:
         return None
     return {**piece["msg"], "payload": piece["values"] or [item for _, item in piece["items"]]}
 
 
 def placeholder(piece: Any, why: str) -> dict[str, Any]:
-    """Return what a checkpoint stores instead of a piece that it cannot store."""
+    """Return the marker that a checkpoint stores for an item that it cannot serialize."""
     msg = message_in(piece) or {}
     return {_UNSAVED: why, "id": str(msg.get("_msgid", ""))}
 
 
 def loss_in(piece: Any) -> str:
-    """Return a description of the loss that a `placeholder` stands for; empty for other pieces."""
+    """Describe the loss that a `placeholder` marks. Empty for other items."""
     if not isinstance(piece, dict) or _UNSAVED not in piece or "_msgid" in piece:
         return ""
     what = f"The message {piece['id']}" if piece["id"] else "A buffered message or group"

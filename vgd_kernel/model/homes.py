@@ -1,20 +1,19 @@
-"""Which partition each node of a flow stands in, by its placement and by what it does.
+"""Assigns each node of a flow to partitions, by its placement and its role.
 
-The placement of a node is that of the deployment, its tab, its groups and its own, one around the
-other. Nodes with the same labels share a partition; who says more than labels (resources,
-replicas, near, apart) gets one for what stands in it. Some nodes do nothing but hand messages on,
-and stand where that is best:
+A node's placement combines those of the deployment, its tab, its groups and itself. Nodes with the
+same labels share a partition. A placement that sets more than labels (resources, replicas, near,
+apart) gets its own. Some nodes are placed with others:
 
-- A *link call*, the *link in* that it calls and the *link out* nodes that return from there stand
-  together, where that *link in* is placed: a call that is open lives in one process.
-- Likewise an *agent*, its *tool* nodes and their returns stand where the agent is placed; the nodes
+- A *link call*, its *link in* and the *link out* nodes that return from it run where the *link in*
+  is placed, because a pending call exists in one process.
+- Likewise, an *agent*, its *tool* nodes and their returns run where the agent is placed. The nodes
   between a tool and its return may be anywhere.
-- The steps of a graph stand with its *langgraph* node: a thread lives in one process.
-- A *chat out* stands with the *chat in* whose conversations it answers.
-- A junction stands where its messages come from, when that is one partition.
+- The steps of a graph run with its *langgraph* node, because a thread exists in one process.
+- A *chat out* runs with the *chat in* whose conversations it answers.
+- A junction runs with its senders, if they are in one partition.
 
-Catch, status and complete nodes stand wherever nodes in their scope do. A node that answers open
-connections (*tcp out* that replies, *websocket out*) stands wherever these come in, so that it
+Catch, status and complete nodes run in every partition that has nodes in their scope. A node that
+replies on open connections (*tcp out*, *websocket out*) runs wherever they are accepted, so that it
 finds the one that ``msg._session`` names.
 """
 
@@ -33,19 +32,20 @@ from vgd_kernel.model.registry import has_role
 from vgd_kernel.model.wiring import STRUCTURAL_TYPES, links_of, wires_of
 
 MAIN = "main"
-"""Name of the partition of all that no other placement takes."""
+"""The name of the default partition."""
 
 Entry = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
 class _Place:
-    """What counts for an entry.
+    """The effective placement of an entry.
 
     Attributes:
-        placement: All placements around it, and its own.
-        owner: Id of the innermost one that says more than labels; empty for the deployment.
-        labels: Those that count for the owner.
+        placement: Its own placement, merged with all enclosing ones.
+        owner: The ID of the innermost entry that sets more than labels, or empty for the
+            deployment.
+        labels: The owner's effective labels.
     """
 
     placement: Placement
@@ -54,11 +54,11 @@ class _Place:
 
 
 class Homes:
-    """The partitions of a flow by name, and the names of those that a node stands in.
+    """The partitions of a flow, and the assignment of nodes to them.
 
     Attributes:
-        placements: Name of each partition that has nodes to its placement, in document order.
-        steps: Where messages go from each running node: id to (port, id), links included.
+        placements: The placement of each nonempty partition by name, in document order.
+        steps: The (port, target ID) pairs of each running node, including links.
     """
 
     def __init__(self, document: FlowDocument, outermost: Placement) -> None:
@@ -84,11 +84,11 @@ class Homes:
         self.placements = {name: self._names.placements[name] for name in present}
 
     def of(self, id: str) -> tuple[str, ...]:
-        """Return the partitions that a node stands in; none when it does not run."""
+        """Return the partitions that contain a node, or none if it does not run."""
         return self._several.get(id) or ((self._home[id],) if id in self._home else ())
 
     def name_of(self, id: str) -> str:
-        """Return the partition that the placement of an entry makes, whether it has nodes or not.
+        """Return the name of the partition for an entry's placement, even if it is empty.
 
         Raises:
             NodeConfigError: A placement is wrong.
@@ -96,7 +96,7 @@ class Homes:
         return self._names.name(self._place(id))
 
     def _runs(self, entry: Entry) -> bool:
-        """Tell whether an entry is a node on a tab that does something."""
+        """Return whether an entry is an enabled node on an enabled tab."""
         if entry["type"] in STRUCTURAL_TYPES or entry["type"] == "comment" or entry.get("d"):
             return False
         z = str(entry.get("z") or "")
@@ -106,7 +106,7 @@ class Homes:
         if id not in self._document:
             return self._outermost
         if id not in self._places:
-            self._places[id] = self._outermost  # for groups that stand in a circle
+            self._places[id] = self._outermost  # ends a cycle of groups
             entry = self._document.entry(id)
             place = self._place(str(entry.get("g") or entry.get("z") or ""))
             own = placement_of(entry)
@@ -121,12 +121,12 @@ class Homes:
         return self._places[id]
 
     def _join_calls(self, nodes: Iterable[Entry]) -> None:
-        """Put each call, what it calls and what returns from there into one partition."""
+        """Put each call, its target and its return nodes into one partition."""
         returns = {e["id"] for e in nodes if e["type"] == "link out" and e.get("mode") == "return"}
-        calls: list[tuple[str, set[str]]] = []  # the node whose place counts, and who joins it
+        calls: list[tuple[str, set[str]]] = []  # the anchor node, and the nodes that join it
         replies = {entry["id"] for entry in nodes if has_role(entry, "reply")}
         chats = [entry["id"] for entry in nodes if has_role(entry, "conversation")]
-        # an only chat also has those behind catch nodes
+        # A flow's only chat also gets the replies downstream of catch nodes.
         calls += [(id, replies & self._behind(id) if len(chats) > 1 else replies) for id in chats]
         for entry in nodes:
             if entry["type"] == "link call" and entry.get("linkType") != "dynamic":
@@ -149,12 +149,12 @@ class Homes:
     def _join_graphs(self, nodes: Iterable[Entry]) -> None:
         if any(has_role(entry, "graph") for entry in nodes):
             for start, shape in cut_graphs(expand(self._document)).graphs.items():
-                if start in self._home:  # else it is in a subflow, whose instances are whole
+                if start in self._home:  # else it is in a subflow instance, which is never split
                     steps = shape.edges.keys() & self._home.keys()
                     self._home.update(dict.fromkeys(steps, self._home[start]))
 
     def _behind(self, start: str) -> set[str]:
-        """Return the nodes that messages from a node reach."""
+        """Return a node and all nodes downstream of it."""
         found, waiting = {start}, [start]
         while waiting:
             new = {target for _, target in self.steps[waiting.pop()]} - found
@@ -179,7 +179,7 @@ class Homes:
                 self._home[junction] = homes.pop()
 
     def _scopes(self, nodes: Iterable[Entry]) -> dict[str, tuple[str, ...]]:
-        """Return for each node that listens the partitions with nodes that it hears."""
+        """Return the partitions that have nodes in the scope of each listener."""
         beside: dict[Any, list[Entry]] = {}
         for entry in nodes:
             if entry["type"] not in LISTENERS:
@@ -194,7 +194,7 @@ class Homes:
         return heard
 
     def _beside_connections(self, nodes: Iterable[Entry]) -> dict[str, tuple[str, ...]]:
-        """Return for each node that answers connections the partitions where they come in."""
+        """Return, for each replying node, the partitions that accept its connections."""
         incoming: dict[str, dict[str, None]] = {}
         for entry in nodes:
             if entry["type"] in ("tcp in", "websocket in"):
@@ -222,10 +222,10 @@ class Homes:
 
 
 class _Names:
-    """Gives partitions names that a person knows, and that stay when others come.
+    """Gives partitions readable names that stay the same when others are added.
 
     Attributes:
-        placements: Name to placement.
+        placements: The placements by name.
     """
 
     def __init__(self, document: FlowDocument) -> None:
@@ -257,7 +257,7 @@ class _Names:
 
 
 def is_node(entry: Entry) -> bool:
-    """Tell whether an entry stands on the canvas; config nodes do not."""
+    """Return whether an entry is drawn on the canvas, which config nodes are not."""
     return "wires" in entry or ("x" in entry and "y" in entry)
 
 
@@ -272,20 +272,20 @@ def with_ends_marked(entries: Iterable[Entry]) -> list[Any]:
 
 
 def is_answering(entry: Entry) -> bool:
-    """Tell whether a node sends to connections that another node has open."""
+    """Return whether a node sends on connections that another node has opened."""
     replies = entry["type"] == "tcp out" and entry.get("beserver") == "reply"
     return replies or entry["type"] == "websocket out"
 
 
 def _connections_of(entry: Entry) -> str:
-    """Return what connections are shared by: the listener or client, or that they are TCP."""
+    """Return the key of a connection pool: the WebSocket listener or client, or "tcp"."""
     return (
         str(entry.get("client") or entry.get("server")) if "websocket" in entry["type"] else "tcp"
     )
 
 
 def texts_of(value: Any) -> list[str]:
-    """Return the texts of a list; a text alone is a list of one, as in old flows."""
+    """Return the strings in a list. A single string, as in old flows, counts as a list of one."""
     items = [value] if isinstance(value, str) else value if isinstance(value, list) else ()
     return [item for item in items if isinstance(item, str)]
 

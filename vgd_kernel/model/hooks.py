@@ -1,23 +1,23 @@
-"""Message hooks: functions that see each message on its way, and may change or stop it.
+"""Message hooks: functions that observe each message in transit, and may change or stop it.
 
-A hook is added under ``NAME`` or ``NAME.LABEL`` (`HOOKS` has the names; a label can be removed).
-For each message that a node sends they are called in this order:
+A hook is added as ``NAME`` or as ``NAME.LABEL``, which can be removed again. `HOOKS` lists the
+names. For each message that a node sends, they are called in this order:
 
-    onSend       list of SendEvent   what one call of a node sends, before anything is cloned
-    preRoute     SendEvent           each wire by itself; the destination may be changed
-    preDeliver   SendEvent           the receiver is found, the message is cloned if need be
+    onSend       list of SendEvent   all that one call sends, before anything is cloned
+    preRoute     SendEvent           once per wire; the destination may be changed
+    preDeliver   SendEvent           the receiver is known, and the message is cloned if necessary
     postDeliver  SendEvent           the message is in the receiver's queue
     onReceive    ReceiveEvent        the node is about to handle the message
-    postReceive  ReceiveEvent        the handler was called (one that waits may still be waiting)
+    postReceive  ReceiveEvent        the handler was called (an async one may still be running)
     onComplete   CompleteEvent       the node is done with the message, or failed on it
 
-What a node gets over no wire (pressed, called by a link, an error that it catches) begins with
-``onReceive``. A hook that returns False halts the message there; one that raises does, too, and
-is an error of the sending (or receiving) node. A hook may return an awaitable, or take a second
-argument ``done`` and call it later: ``done()`` goes on, ``done(False)`` halts, ``done(error)`` is
-an error. Source: Node-RED, ``RED.hooks`` in ``@node-red/util``, ``hooks.js``.
+Input without a wire (a button press, a link call, a caught error) starts at ``onReceive``. A hook
+halts the message by returning False, or by raising, which is an error of the sending or receiving
+node. A hook may return an awaitable, or take a second argument ``done`` and call it later:
+``done()`` continues, ``done(False)`` halts, and ``done(error)`` reports an error. Source: Node-RED,
+``RED.hooks`` in ``@node-red/util``, ``hooks.js``.
 
-A package adds hooks to every run by an entry point of the group `GROUP`, whose value is a
+A package adds hooks to every run with an entry point of the group `GROUP`, whose value is a
 function that takes the run's hooks: ``def register(hooks): hooks.add("preDeliver.mine", fn)``.
 """
 
@@ -50,14 +50,7 @@ Hook = Callable[..., Any]
 
 @dataclass(frozen=True, slots=True)
 class HookNode:
-    """A node as hooks see it.
-
-    Attributes:
-        id: Its id.
-        type: Its type.
-        name: Its name, may be empty.
-        z: Id of the tab or subflow instance that it stands in.
-    """
+    """A node as hooks see it. ``z`` is the ID of its tab or subflow instance."""
 
     id: str
     type: str
@@ -67,7 +60,7 @@ class HookNode:
 
 @dataclass(slots=True)
 class Source:
-    """Where a message comes from: a node and the number of its output."""
+    """The sender of a message: a node and its output port."""
 
     id: str
     node: HookNode
@@ -76,7 +69,7 @@ class Source:
 
 @dataclass(slots=True)
 class Destination:
-    """Where a message goes; ``node`` is None until ``preDeliver``."""
+    """The receiver of a message. ``node`` is None until ``preDeliver``."""
 
     id: str
     node: HookNode | None = None
@@ -87,9 +80,9 @@ class SendEvent:
     """One message on one wire.
 
     Attributes:
-        msg: The message; may be replaced until it is delivered.
-        source: Who sends it.
-        destination: Who gets it; its ``id`` may be changed up to ``preRoute``.
+        msg: The message. It may be replaced until it is delivered.
+        source: The sender.
+        destination: The receiver. Its ``id`` may be changed up to ``preRoute``.
         clone_message: The receiver will get a clone, because another one gets the message itself.
     """
 
@@ -114,13 +107,7 @@ class ReceiveEvent:
 
 @dataclass(slots=True)
 class CompleteEvent:
-    """The end of one message at a node.
-
-    Attributes:
-        msg: The message.
-        node: The node.
-        error: What went wrong, None when nothing did.
-    """
+    """A node has finished with a message. ``error`` is None if it succeeded."""
 
     msg: Message
     node: HookNode
@@ -131,7 +118,7 @@ class HookRegistry(Protocol):
     """The hooks of a run: ``run.hooks``."""
 
     def add(self, name: str, hook: Hook) -> None:
-        """Add a hook under ``NAME`` or ``NAME.LABEL``, after those that are there.
+        """Add a hook as ``NAME`` or ``NAME.LABEL``, after the existing ones.
 
         Raises:
             FlowError: There is no hook of that name, or the label has one already.
@@ -150,7 +137,7 @@ class HookRegistry(Protocol):
 
 @cache
 def installed_hooks() -> tuple[Callable[[HookRegistry], None], ...]:
-    """Return what installed packages add to every run (read once per process).
+    """Return the hook registration functions of installed packages, read once per process.
 
     Raises:
         PlatformError: A package cannot be imported.

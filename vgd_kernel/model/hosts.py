@@ -1,4 +1,4 @@
-"""The loopback test. It is here, not in `vgd_kernel.system.http`, because addresses need it too."""
+"""Recognizes loopback hosts. It is not in `system.http`, because address parsing needs it too."""
 
 from __future__ import annotations
 

@@ -1,8 +1,7 @@
-"""Values as a person reads them in JavaScript: ``{ a: 1, b: [ 'x' ] }`` (Node.js ``inspect``).
+"""Formats values like Node.js's ``util.inspect``: ``{ a: 1, b: [ 'x' ] }``.
 
-Its rules decide where lines break: an object with at most three levels below it stands on one line
-when it fits; a list of more than six short items is set in columns. Source: Node.js,
-``lib/internal/util/inspect.js``.
+An object with at most three nested levels stays on one line if it fits. A list of more than six
+short items is laid out in columns. Source: Node.js, ``lib/internal/util/inspect.js``.
 """
 
 from __future__ import annotations
@@ -23,10 +22,10 @@ MAX_ITEMS = 100
 """Items of a list that are written out; Node.js has the same."""
 
 _LEVELS = 3
-"""Levels that may stand on one line; Node.js calls it ``compact``."""
+"""The nesting levels that may share one line. Node.js calls it ``compact``."""
 
 _GROUPED = 6
-"""Lists longer than this are set in columns."""
+"""Longer lists are laid out in columns."""
 
 _MOST_COLUMNS = 12
 """Four for each of the levels."""
@@ -107,13 +106,13 @@ class _Writer:
 
 
 def _place(item: tuple[str, Any]) -> tuple[bool, int]:
-    """Return where a property stands: numbers come first in an object, in their order."""
+    """Return the sort key of a property. Integer keys come first, in ascending order."""
     is_index = item[0].isdecimal() and str(int(item[0])) == item[0]
     return (not is_index, int(item[0]) if is_index else 0)
 
 
 def _simple(value: Any, indent: int) -> str | None:
-    """Return what is no list or object of others; None for those."""
+    """Format a scalar value. Returns None for lists and objects."""
     if isinstance(value, str):
         return _text(value, indent)
     if value is None:
@@ -135,7 +134,7 @@ def _simple(value: Any, indent: int) -> str | None:
 
 
 def _text(value: str, indent: int) -> str:
-    """Return a text quoted; a long one of several lines with a line for each."""
+    """Quote a string. A long multiline string is split at its line breaks."""
     if len(value) > 16 and len(value) > LINE - indent - 4 and "\n" in value[:-1]:
         parts = [_quote(part) for part in re.split(r"(?<=\n)", value) if part]
         return (" +\n" + " " * (indent + 2)).join(parts)

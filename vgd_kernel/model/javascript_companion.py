@@ -1,4 +1,4 @@
-"""The restricted Node.js process in which function nodes that name modules run."""
+"""Protocols of the Node.js sidecar, the restricted process for function nodes with modules."""
 
 from __future__ import annotations
 
@@ -14,71 +14,71 @@ FALLBACK_MODULES = frozenset({
     "path/win32", "querystring", "readline", "stream", "stream/promises", "string_decoder", "url",
     "util/types", "zlib",
 })  # fmt: skip
-"""Modules that an isolate provides where there is no Node.js for a companion."""
+"""The modules that an isolate provides when Node.js is not available."""
 
 
 class CompanionEndedError(FlowError):
-    """The process ended in the middle of a call; its `CompanionListener` has been told."""
+    """The sidecar exited during a call. Its listener has been notified."""
 
 
 class CompanionListener(Protocol):
-    """Hears what a companion does between calls; on the loop."""
+    """Receives a sidecar's events between calls, on the event loop."""
 
     def on_effects(self, text: bytes) -> None:
-        """Take what callbacks have done, in the form of a call's result."""
+        """Handle the effects of callbacks, which are encoded like a call's result."""
 
     def on_output(self, line: str) -> None:
-        """Take a line that a package has printed."""
+        """Handle a line that a package has printed."""
 
     def on_end(self, reason: str, pause_s: float) -> None:
-        """Take note that the process is gone; a call after the pause starts a new one."""
+        """Called when the process has exited. A call after the pause starts a new one."""
 
 
 class Companion(JavaScript, Protocol):
-    """Node.js in the place of an isolate; the process starts with the first call."""
+    """A Node.js process that replaces an isolate. It starts on the first call."""
 
     def load(self, modules: Sequence[str], *, timeout_s: float) -> None:
-        """Load modules of Node.js and packages of npm into ``__parts.modules``.
+        """Load Node.js modules and npm packages into ``__parts.modules``.
 
         Raises:
-            ExpressionError: One is not there, or threw.
+            ExpressionError: One is missing, or threw an error.
         """
 
     async def rest(self) -> None:
-        """Wait until nothing is under way there but what listens for connections."""
+        """Wait until the process is idle, apart from listening sockets."""
 
     def stop(self) -> Awaitable[None]:
-        """Let the process finish what it writes, then end it."""
+        """Let the process finish its pending writes, then stop it."""
 
 
 class ConfinedCompanion(Companion, Protocol):
-    """The process of one confined function, which is killed when it goes beyond its policy.
+    """The process of one sandboxed function, which is killed if it violates its policy.
 
     Attributes:
-        overstep: Why it ended last.
+        overstep: The reason for its last exit.
     """
 
     overstep: Overstep
 
     def end(self, reason: str, kind: Overstep) -> None:
-        """Kill the process; the listener is told the reason."""
+        """Kill the process, and pass the reason to the listener."""
 
 
 @runtime_checkable
 class Companions(Protocol):
-    """Makes companions; a service that the function nodes of a run ask for once."""
+    """The service that creates sidecars. The function nodes of a run request it once."""
 
     def check(self, *, restricted: bool = True) -> None:
-        """Make sure that there is a Node.js; an older one will do if its code is not restricted.
+        """Check that Node.js is installed. An older version suffices for unrestricted code.
 
         Raises:
-            PlatformError: There is none; says how to get it.
+            PlatformError: It is missing. The message says how to install it.
         """
 
     def companion(
         self, limits: FlowLimits, environment: Mapping[str, str], listener: CompanionListener
     ) -> Companion:
-        """Return a new companion, whose process will have these variables."""
+        """Return a new sidecar with these environment variables."""
 
     def confined(
         self,

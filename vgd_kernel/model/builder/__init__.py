@@ -9,6 +9,6 @@ stub for type checkers, and the code that `to_python` and *Write them into the c
 - `signatures`: all parameters of a type, combined with its hand-written `parameters.Sugar`.
 - `core_sugar`, `rules`: sugar for Node-RED's core nodes. A feature has its own in ``sugar.py``.
 - `symbols`, `messages`: the base of expressions; ``msg`` and ``expr``.
-- `reading`: stored values as those expressions again.
-- `placing`: the id, tab and position that a new node gets by default.
+- `decompiler`, `calls`: stored values and entries as Python code again.
+- `defaults`: the ID, tab and position that a new node gets by default.
 """

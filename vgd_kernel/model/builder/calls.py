@@ -1,4 +1,4 @@
-"""The call of a node method that gives an entry, for generated code."""
+"""Generates the node method call that recreates a flow entry."""
 
 from __future__ import annotations
 
@@ -17,18 +17,16 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.revisions.difference import MISSING, same
 
 Built = Mapping[str, Mapping[str, Any]]
-"""The entries that the code before a call has made, by id."""
+"""The entries that the preceding code has created, by ID."""
 
 
 class Reference(NodeId):
     """An output of a node in generated code. Its repr is its variable, once that is chosen."""
 
     def __init__(self, id: str, port: int = 0) -> None:
-        """Take the node and its output."""
         self.id, self.port, self.variable = id, port, "_"
 
     def __repr__(self) -> str:
-        """Return the code."""
         return f"{self.variable}[{self.port}]" if self.port else self.variable
 
 
@@ -37,10 +35,10 @@ class Call:
     """A call of a node method.
 
     Attributes:
-        signature: The method's.
-        method: Its name on a node.
-        arguments: By parameter.
-        source: What it is called on; None for the flow.
+        signature: The method's signature.
+        method: The method's name on a node.
+        arguments: The arguments, by parameter name.
+        source: The output that it is called on, or None for the flow.
         wired: The outputs that it wires to the new node.
     """
 
@@ -57,7 +55,7 @@ class Call:
         return f"{self.source!r}{self.link()}"
 
     def link(self) -> str:
-        """Return that code in a chain."""
+        """Return the ``.method`` part, for use in a chain."""
         return f".{attribute_name(self.method, NODE_ATTRIBUTES)}"
 
     def pieces(self) -> list[str]:
@@ -95,7 +93,7 @@ def imports_of(pieces: Sequence[str], known: Sequence[str] = ()) -> dict[str, st
 def arguments_of(signature: Signature, entry: Mapping[str, Any], built: Built) -> Any:
     """Return the arguments for the fields of an entry, with references for the nodes in them.
 
-    None if the type refuses the entry.
+    Returns None if the node type rejects the entry.
     """
 
     def is_built(id: Any, type: str = "") -> bool:
@@ -125,12 +123,12 @@ def call_of(
     registry: Registry,
     senders: Sequence[Reference] = (),
 ) -> Call | None:
-    """Return the call that adds an entry, but for its id; None if its type refuses it.
+    """Return the call that adds an entry, without its ID, or None if its type rejects it.
 
     Args:
         entry: The node, with only the wires that it should be stored with.
         method: The method of its type.
-        built: What is in the flow before the call.
+        built: The entries that exist before the call.
         registry: The flow's node types.
         senders: Outputs that the call may wire to the node.
     """

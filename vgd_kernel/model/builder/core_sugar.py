@@ -1,4 +1,4 @@
-"""Sugar for Node-RED's core nodes, whose files abbreviate names and keep numbers as strings."""
+"""Method signatures for Node-RED's core nodes, whose stored fields are terse strings."""
 
 from __future__ import annotations
 

@@ -91,7 +91,7 @@ class MessageExpression(Expression["MessageExpression"]):
     _is_condition = False
 
     def __init__(self, code: str, jsonata: str | None) -> None:
-        """Take its Python code and its JSONata; None if JSONata cannot express it."""
+        """``jsonata`` is None if JSONata cannot express the value."""
         self._code, self._jsonata = code, jsonata
 
     def _apply(self, operator: str, *operands: Any) -> MessageExpression:
@@ -179,13 +179,11 @@ class MessageExpression(Expression["MessageExpression"]):
     if not TYPE_CHECKING:  # type checkers must report these calls
 
         def __float__(self) -> NoReturn:
-            """Refuse, and name the alternative."""
             self._refuse("int(), float() or math functions", self._call_code("to_number"))
 
         __int__ = __float__
 
         def __len__(self) -> NoReturn:
-            """Refuse, and name the alternative."""
             self._refuse("len()", f"expr.length({self!r})")
 
         def __call__(self, *_: Any, **__: Any) -> NoReturn:
@@ -291,7 +289,6 @@ class Change(Symbol):
     """One rule of a *change* node, such as ``msg.topic.set("alarm")``."""
 
     def __init__(self, code: str, rule: Mapping[str, Any]) -> None:
-        """Take its Python code and the rule as it is stored."""
         self._code, self._rule = code, rule
 
 
@@ -306,7 +303,7 @@ class Property(MessageExpression):
     topic: Property
 
     def __init__(self, code: str, scope: str, path: str, jsonata: str | None) -> None:
-        """Take its code, ``msg``, ``flow`` or ``global``, the path there, and its JSONata."""
+        """``scope`` is ``msg``, ``flow`` or ``global``, and ``path`` is relative to it."""
         if scope != "msg":
             store, key = split_store(path)
             arguments = [key, store] if key != path else [key]

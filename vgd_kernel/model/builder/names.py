@@ -76,10 +76,10 @@ def method_of_type(registry: Registry, type: str) -> str | None:
 
 
 def resolve_type(registry: Registry, name: str) -> str:
-    """Return the type with a name: its own, the one in the palette, an earlier one or its method's.
+    """Return the type for a type name, palette name, alias or method name.
 
     Raises:
-        UnknownNodeError: There is none; names the nearest matches.
+        UnknownNodeError: No type matches. The message suggests similar names.
     """
     if registry.get(name) is not None:
         return name

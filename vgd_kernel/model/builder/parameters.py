@@ -76,7 +76,7 @@ class Parameter:
 
 @dataclass(frozen=True, slots=True)
 class Sugar:
-    """What is written by hand for the method of a built-in type.
+    """Hand-written adjustments to the generated method of a built-in node type.
 
     Attributes:
         positional: The parameters that may be passed by position, instead of the derived one.
@@ -140,7 +140,7 @@ def seconds(value: Any) -> Any:
 
 
 def hints_of(cls: type[Node], name: str) -> dict[str, Any]:
-    """Return what the form knows of a field, including its title and description."""
+    """Return the form hints of a field, including its title and description."""
     info = cls.model_fields[name]
     extra: Any = info.json_schema_extra if isinstance(info.json_schema_extra, dict) else {}
     form = {key: value for key, value in cls.spec.form.get(info.alias or name, {}).items() if value}
@@ -221,7 +221,7 @@ def _same(value: Any) -> Any:
 
 
 def _of_field(key: str, name: str, info: FieldInfo, hint: Fields, sugar: Sugar) -> Parameter:
-    """Return the parameter of a field, by the first kind of field that it is."""
+    """Return the parameter for a field. The first matching kind of field decides."""
 
     def parameter(
         annotation: str,

@@ -1,4 +1,4 @@
-"""The id, tab and position that a new node gets when its code names none."""
+"""The default ID, tab and position of a node that is added in code."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Entries = Iterable[Mapping[str, Any]]
 
 
 def free_id(text: str, is_taken: Callable[[str], bool]) -> str:
-    """Return an unused id that is made of a name."""
+    """Return an unused ID derived from a name."""
     slug = re.sub(r"\W+", "-", text.lower()).strip("-") or "node"
     numbered = (f"{slug}-{number}" for number in count(2))
     return slug if not is_taken(slug) else next(id for id in numbered if not is_taken(id))

@@ -47,7 +47,7 @@ OPTIONS = {
 """Annotation and help of the parameters that every method has besides those of its type."""
 
 PLACE = ("id", "type", "z", "x", "y", "wires")
-"""The keys of an entry that its place in the flow decides."""
+"""The keys of an entry that identify, position and wire it."""
 
 _UNREADABLE = (FlowError, AttributeError, LookupError, OverflowError, TypeError, ValueError)
 
@@ -65,7 +65,6 @@ class Signature:
     """
 
     def __init__(self, cls: type[Node], sugar: Sugar) -> None:
-        """Derive the parameters from the fields of a type."""
         self.cls, self.example, self._finish = cls, sugar.example, sugar.finish
         self.method = snake_case(cls.spec.label or cls.spec.type)
         self._required_with_name = sugar.required_with_name

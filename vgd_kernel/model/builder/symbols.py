@@ -1,4 +1,4 @@
-"""Values that stand for something in a flow, and values as the Python code that makes them."""
+"""Base classes of symbolic expressions, and formatting of values as Python code."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _BINDING = {
     "==": 1, "!=": 1, "<": 1, "<=": 1, ">": 1, ">=": 1, "|": 2, "&": 3, "+": 4, "-": 4, "*": 5,
     "/": 5, "//": 5, "%": 5, "~": 6, "negative": 6, "**": 7,
 }  # fmt: skip
-"""How tightly Python binds its operators."""
+"""The precedence of Python's operators."""
 
 
 class NodeArgumentError(FlowError, TypeError):
@@ -34,7 +34,7 @@ class NodeArgumentError(FlowError, TypeError):
 
 
 class NodeId:
-    """Base of objects that stand for a node."""
+    """Base class of objects that refer to a node."""
 
     __slots__ = ()
     id: str
@@ -47,7 +47,6 @@ class Symbol:
     _binding = ATOM
 
     def __repr__(self) -> str:
-        """Return the Python code."""
         return self._code
 
     def _call_code(self, method: str, *arguments: Any, **keywords: Any) -> str:

@@ -1,1 +1,1 @@
-"""What can be wrong with a flow beyond the fields of one node; one kind of finding per module."""
+"""Validation of a flow. `validation.check` runs the other modules, one per kind of problem."""

@@ -1,4 +1,4 @@
-"""Agents without their tools, and tools that cannot answer."""
+"""Checks for agents with missing tools, and for tools that never return a response."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from vgd_kernel.model.errors import Problem
 
 
 def check_agents(view: View) -> Iterator[Problem]:
-    """Yield what would fail only when a model is asked."""
+    """Yield the problems that would otherwise appear only when a model calls a tool."""
     for entry in view.with_role("calls tools"):
         yield from _absent_tools(view, entry)
     yield from _silent_tools(view)

@@ -1,4 +1,4 @@
-"""Config nodes: those that a node names and that are not there, and those that nobody uses."""
+"""Checks for missing and unused config nodes."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from vgd_kernel.model.type_names import FLOW_WIDE, builtin_type
 
 
 def check_configs(view: View) -> Iterator[Problem]:
-    """Yield references to config nodes that are missing, and config nodes without a user."""
     for entry in view.running():
         cls = view.registry.get(entry["type"])
         for name, wanted, required in config_references(cls) if cls is not None else ():
@@ -48,7 +47,7 @@ def _reference(
 
 
 def _fits(view: View, user: Entry, config: Entry, wanted: str) -> bool:
-    """Tell whether a config node has the type that a field asks for; built-in asks for built-in."""
+    """Return whether a config node has the expected type. Built-in nodes expect built-in ones."""
     cls = view.registry.get(config["type"])
     if cls is None:
         return bool(config["type"] == wanted)

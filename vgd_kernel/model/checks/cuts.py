@@ -1,4 +1,4 @@
-"""What a flow loses when its placements cut it: contexts that are shared, calls by name."""
+"""Checks for shared context and dynamic link calls, which do not work across partitions."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ _IN_TEXT = re.compile(
     r"|\{\{\{?\s*[&#^]?\s*(flow|global)[.\[]"  # templates
 )
 _TYPE_KEY = re.compile(r"(?:^|[a-z])t$|[tT]ype$")
-"""Keys of Node-RED's typed inputs that say what the value beside them is: ``pt``, ``tot``, …."""
+"""Matches the keys that hold the type of a typed input, such as ``pt`` and ``tot``."""
 
 
 def check_cuts(view: View) -> Iterator[Problem]:
-    """Yield a warning for what behaves otherwise because partitions run on workers of their own."""
+    """Yield a problem for each node that behaves differently once the flow is partitioned."""
     try:
         parts = cut(view.document.by_id().values(), Placement()).partitions
     except NodeConfigError:
@@ -39,7 +39,7 @@ def check_cuts(view: View) -> Iterator[Problem]:
         for entry in part.entries:
             for context in sorted(contexts_of(entry)):
                 tab = str(entry.get("z") or "") if context == "flow" else ""
-                if tab not in subflows:  # an instance has a flow context of its own, and is whole
+                if tab not in subflows:  # an instance has its own flow context and is never split
                     users.setdefault((context, tab), {}).setdefault(part.name, entry)
             if _calls_by_name(entry):
                 yield finding(
@@ -73,7 +73,7 @@ def _calls_by_name(entry: Entry) -> bool:
 
 
 def contexts_of(value: Any, key: str = "") -> set[str]:
-    """Return which of the shared contexts an entry reads or writes, as far as its fields tell."""
+    """Return the shared contexts that an entry uses, as far as its fields show."""
     if isinstance(value, str):
         if value in ("flow", "global"):
             return {value} if _TYPE_KEY.search(key) else set()

@@ -1,4 +1,4 @@
-"""Links that lead nowhere: link in, link out and link call nodes."""
+"""Checks for link in, link out and link call nodes with missing or no targets."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from vgd_kernel.model.wiring import links_of
 
 
 def check_links(view: View) -> Iterator[Problem]:
-    """Yield what is wrong with the links of a flow."""
     links = links_of(view.document)
     for entry in view.of_type("link out"):
         if entry.get("mode", "link") == "link":
@@ -47,9 +46,10 @@ def _is_link_in(view: View, id: str) -> bool:
 def _missing(
     view: View, entry: Entry, links: Iterable[str], effect: str, kept: Collection[str]
 ) -> Iterator[Problem]:
-    """Yield a finding for each link that leads nowhere.
+    """Yield a problem for each link whose target is missing.
 
-    An error when a call has no other (``kept``): it fails, while a link out node is only silent.
+    It is an error for a link call without a valid link, because the call fails. A link out node
+    only drops its messages.
     """
     for link in links:
         if link not in view.document:

@@ -1,4 +1,4 @@
-"""Cycles of nodes that all hand messages on at once: nothing ever leaves them."""
+"""Checks for infinite loops: cycles in which no node delays or filters messages."""
 
 from __future__ import annotations
 

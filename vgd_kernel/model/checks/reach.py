@@ -1,9 +1,8 @@
-"""Nodes that no source reaches: whatever they do, they never do it.
+"""Checks for unreachable nodes, which no source can send a message to.
 
-A source is a node that sends without receiving: one without an input, one that hears errors or
-statuses, one that says so (`Node.is_source`), and every node of an unknown type. Messages that a
-test case hands to a node count as well. From there everything that wires, links and subflows lead
-to is reached. Ways that only show while the flow runs (a link call by name) count as open.
+A source is a node without an input, one that listens for errors or statuses, one that declares it
+(`Node.is_source`), a node of an unknown type, or the input of a test case. Reachability follows
+wires, links and subflows. A dynamic link call is assumed to reach every link in node.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ from vgd_kernel.model.wiring import links_of, wires_of
 
 
 def check_reach(view: View) -> Iterator[Problem]:
-    """Yield a finding for every node that no source reaches; its fields are right so far."""
+    """Yield a warning for each unreachable node whose config is valid."""
     reached = _reached(view)
     for entry in view.running():
         config = view.configs.get(entry["id"])
@@ -67,7 +66,7 @@ def _sources(view: View) -> Iterator[str]:
 
 
 def _given(view: View) -> Iterator[str]:
-    """Yield the nodes that test cases hand messages to."""
+    """Yield the nodes that test cases send messages to."""
     try:
         cases = cases_of(view.document)
     except NodeConfigError:
@@ -81,7 +80,7 @@ def _given(view: View) -> Iterator[str]:
 
 
 def steps_of(view: View) -> Mapping[str, list[str]]:
-    """Return where messages go from each node: id to ids."""
+    """Return the IDs of the nodes that each node sends to."""
     links = links_of(view.document)
     steps: dict[str, list[str]] = {}
     for entry in view.running():
@@ -111,7 +110,7 @@ def _definition(view: View, entry: Entry) -> Entry | None:
 
 
 def _leave(instance: Entry, definition: Entry, steps: dict[str, list[str]]) -> None:
-    """Add the ways out of a subflow instance: from inner nodes to what its outputs are wired to."""
+    """Add the edges from the inner nodes of a subflow instance to the targets of its outputs."""
     outputs = definition.get("out")
     ports = list(outputs) if isinstance(outputs, list) else []
     if definition.get("status"):

@@ -1,9 +1,9 @@
-"""Secrets in clear text: a flow file is copied, mailed and put under version control.
+"""Checks for plain-text secrets, because flow files are shared and put under version control.
 
-Found are literal values under a telling name (``password``, ``apiKey``, …), in fields, rules,
-headers, environments and assignments in code, and texts that are secrets by their form: private
-keys, tokens of well-known services, URLs with a password. What a finding shows is never the secret
-itself. Placeholders (``${NAME}``, ``{{name}}``, ``<your token>``) are no secrets.
+It finds literal values under a name such as ``password`` or ``apiKey`` in fields, rules, headers,
+environments and code. It also finds private keys, tokens of well-known services and URLs with a
+password by their format. A problem never includes the secret. Placeholders (``${NAME}``,
+``{{name}}``, ``<your token>``) are ignored.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ _KEY_NAME = re.compile(r"(?:(?:secret|access|account)_?key|password|cookie)$", r
 
 
 def check_secrets(view: View) -> Iterator[Problem]:
-    """Yield a finding for each field of an entry that holds a secret in clear text."""
+    """Yield a problem for each field that holds a secret in plain text."""
     for entry in view.document:
         seen: set[str] = set()
         for field, what in _entry(entry):
@@ -102,7 +102,7 @@ def check_secrets(view: View) -> Iterator[Problem]:
 
 
 def _entry(entry: Entry) -> Iterator[tuple[str, str]]:
-    """Yield (field, what was found) of one entry."""
+    """Yield the field and a description of each secret in an entry."""
     for key, value in entry.items():
         if key not in DOCUMENT_FIELDS and not key.startswith("_"):
             yield from _value(value, key, key, entry)
@@ -139,7 +139,7 @@ _PAIRS = (
 
 
 def _named_pair(item: Mapping[str, Any], field: str) -> Iterator[tuple[str, str]]:
-    """Yield a secret that stands beside its name: ``{"name": "API_KEY", "value": "…"}``."""
+    """Yield the secret in a name-value row: ``{"name": "API_KEY", "value": "…"}``."""
     for name_key, value_key, type_key in _PAIRS:
         name, value = item.get(name_key), item.get(value_key)
         if not isinstance(name, str) or not isinstance(value, str):

@@ -16,7 +16,7 @@ from vgd_kernel.model.wiring import links_of, wires_of
 
 
 def speaker(view: View, id: str, port: int) -> str:
-    """Return the node, or the port of a subflow, that speaks at an output."""
+    """Return the ID of the node, or the subflow port, that sends from an output."""
     definition = definition_of(view.document.entry(id)) if id in view.document else ""
     return f"{definition}:out:{port}" if definition else id
 
@@ -28,7 +28,12 @@ def definition_of(entry: Entry) -> str:
 
 
 def senders_of(view: View) -> dict[str, set[str]]:
-    """Return who sends to whom: id of each node or port to those that send to it."""
+    """Return the IDs of the senders of each node or subflow port, through links and subflows.
+
+    Subflow ports count as nodes, with the IDs that the canvas gives them (``SUBFLOW:in:0``,
+    ``SUBFLOW:out:1``). A subflow's input receives from all its instances. The TypeScript
+    counterpart is ``labextension/src/model/senders.ts``.
+    """
     senders: dict[str, set[str]] = {}
     links = links_of(view.document)
     for entry in view.running():
@@ -46,7 +51,7 @@ def senders_of(view: View) -> dict[str, set[str]]:
 
 
 def takers_of(view: View, id: str) -> Iterator[str]:
-    """Yield who gets what is sent to a node: itself, or those inside of it, if it is a subflow."""
+    """Yield the nodes that receive a node's input: itself, or a subflow's first inner nodes."""
     waiting, seen = [id], set()
     while waiting:
         taker = waiting.pop()

@@ -1,4 +1,4 @@
-"""Wires that carry what their target cannot take."""
+"""Checks for wires that carry a type which their target does not accept."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from vgd_kernel.model.port_types import resolve
 from vgd_kernel.model.wiring import wires_of
 
 DEPTH = 50
-"""Nodes that a type is followed back through; beyond, it counts as unknown."""
+"""The number of nodes that a type is traced back through before it counts as unknown."""
 
 
 def check_types(view: View) -> Iterator[Problem]:
-    """Yield a finding for each wire whose types, as far as they are known, cannot fit."""
+    """Yield an error for each wire whose known types cannot match."""
     types = _Types(view)
     for entry in view.running():
         for port, target in wires_of(entry):
@@ -37,7 +37,7 @@ def check_types(view: View) -> Iterator[Problem]:
 
 
 class _Types:
-    """What nodes take and give; what was worked out is kept."""
+    """Infers and caches the input and output types of nodes."""
 
     def __init__(self, view: View) -> None:
         self._view = view
@@ -47,7 +47,7 @@ class _Types:
         self._senders = senders_of(view)
 
     def wanted(self, id: str) -> Iterator[tuple[str, tuple[str, ...]]]:
-        """Yield (property, types) for all that a node takes, or the first ones in a subflow do."""
+        """Yield each property and the types that a node, or a subflow's first nodes, accept."""
         for taker in takers_of(self._view, id):
             yield from self._accepted_by(taker).items()
 
@@ -62,7 +62,7 @@ class _Types:
         return self._accepted[id]
 
     def given(self, id: str, name: str, depth: int = 0) -> frozenset[str]:
-        """Return the types that a property has behind a node; empty when they are unknown."""
+        """Return the types of a property in a node's output, or an empty set if unknown."""
         key = (id, name)
         if key not in self._given:
             self._given[key] = frozenset()  # within a cycle

@@ -1,4 +1,4 @@
-"""A flow as the checks see it: entries with their parsed configs, and which of them run."""
+"""The view of a flow that checks work on: entries, parsed configs and enabled nodes."""
 
 from __future__ import annotations
 
@@ -15,38 +15,37 @@ Entry = Mapping[str, Any]
 
 
 class View:
-    """A flow and what is known of its nodes.
+    """A flow together with its node types and parsed configs.
 
     Attributes:
         document: The flow.
         registry: The node types.
-        configs: Id to config of every node whose type is known and whose fields are right.
+        configs: The config of each valid node of a known type, by ID.
     """
 
     def __init__(
         self, document: FlowDocument, registry: Registry, configs: Mapping[str, Node]
     ) -> None:
-        """Note which tabs are disabled."""
         self.document = document
         self.registry = registry
         self.configs = configs
         self._disabled = {entry["id"] for entry in document if entry.get("disabled") is True}
 
     def runs(self, entry: Entry) -> bool:
-        """Tell whether an entry is a node that is not disabled, nor its tab."""
+        """Return whether an entry is an enabled node on an enabled tab."""
         is_node = not is_structural(entry["type"]) or entry["type"].startswith("subflow:")
         return is_node and not entry.get("d") and entry.get("z") not in self._disabled
 
     def running(self) -> Iterator[Entry]:
-        """Yield the entries that are nodes which run."""
+        """Yield the enabled nodes."""
         return (entry for entry in self.document if self.runs(entry))
 
     def of_type(self, type_name: str) -> Iterator[Entry]:
-        """Yield the entries of a built-in type that run."""
+        """Yield the enabled nodes of a built-in type."""
         return (entry for entry in self.running() if has_type(entry, type_name))
 
     def with_role(self, role: Role) -> Iterator[Entry]:
-        """Yield the entries that run and whose type declares a role."""
+        """Yield the enabled nodes whose type declares a role."""
         return (entry for entry in self.running() if has_role(entry, role))
 
     def calls_links_by_name(self) -> bool:
@@ -66,7 +65,7 @@ def finding(
     code: ProblemCode,
     severity: Severity = "warning",
 ) -> Problem:
-    """Return a finding about one field of an entry; see `Problem` for the texts."""
+    """Return a `Problem` about one field of an entry."""
     return Problem(
         severity=severity,
         node=str(entry["id"]),
