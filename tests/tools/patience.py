@@ -73,7 +73,7 @@ SERVICE_LIMITS = (
     "vgd_kernel.features.servers.joining.PATIENCE_S",
     "vgd_kernel.features.servers.leaving.PATIENCE_S",
     "vgd_kernel.system.sqlite.WAIT_S",
-    "vgd_kernel.features.monitoring.cluster_samples.ANSWER_LIMIT_S",
+    "vgd_kernel.features.monitoring.collector.ANSWER_LIMIT_S",
     "vgd_kernel.features.monitoring.collector.SOURCE_LIMIT_S",
     "vgd_kernel.services.telemetry.snapshot._LATE_S",
     "vgd_kernel.features.monitoring.tracing.TIMEOUT_S",

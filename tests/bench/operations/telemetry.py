@@ -10,8 +10,8 @@ from goals import Measure, Row, middle_of, single
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.features.deployments.copies import copy_labels
-from vgd_kernel.features.monitoring.alerting.book import AlertBook
-from vgd_kernel.features.monitoring.alerting.bulletins import Announcer
+from vgd_kernel.features.monitoring.alerting.grouping import AlertGrouper
+from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, read_rule_file
 from vgd_kernel.model import installed
 from vgd_kernel.model.flow import FlowDocument
@@ -95,7 +95,7 @@ async def alert_rows(flows: int) -> list[Row]:
         samples += (
             Sample(f"vgd_flow_{n}", {"flow": name}, v) for n, v in (("up", 0), ("wanted", 1))
         )
-    book, announcer, times_ms, messages = AlertBook(), Announcer(30, 14_400), [], 0
+    book, announcer, times_ms, messages = AlertState(), AlertGrouper(30, 14_400), [], 0
     on_loop_ms = []
     book.use(read_rule_file(BUILTIN)[0])
     for time_s in range(0, 300, 5):

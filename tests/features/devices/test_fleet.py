@@ -19,7 +19,7 @@ from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.features.devices import clones
 from vgd_kernel.features.edge.outbox import Outbox
-from vgd_kernel.features.monitoring.alerting.book import AlertBook
+from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import PlatformError
@@ -88,7 +88,7 @@ class Fleet:
 
     async def alerts(self):
         """Return the alerts that fire if everything stays as it is for ten minutes."""
-        rules, book = RuleFiles([BUILTIN]), AlertBook()
+        rules, book = RuleFiles([BUILTIN]), AlertState()
         rules.refresh()
         book.use([rule for rule in rules.rules if "Device" in rule.name])
         snapshot = replace(await self.platform.collector.collect(), elapsed_s=600)

@@ -8,11 +8,9 @@ import subprocess
 import pytest
 import yaml
 
-from vgd_kernel.features.monitoring.alerting.book import AlertBook
-from vgd_kernel.features.monitoring.alerting.rules import read_rules
-from vgd_kernel.features.monitoring.alerting.templates import render
-from vgd_kernel.features.monitoring.promql.evaluation import evaluate
-from vgd_kernel.features.monitoring.promql.history import History
+from vgd_kernel.features.monitoring.alerting.rules import read_rules, render
+from vgd_kernel.features.monitoring.alerting.state import AlertState
+from vgd_kernel.features.monitoring.promql.evaluation import History, evaluate
 from vgd_kernel.features.monitoring.promql.parser import parse
 from vgd_kernel.features.monitoring.promql.syntax import PromqlError, selectors
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles, read_rule_file
@@ -104,7 +102,7 @@ def test_promtool_fires_and_resolves_the_built_in_alerts_at_the_same_moments(tmp
         *((f"vgd_worker_{w}_limit_bytes", worker, during(100, 100)) for w in ("memory", "disk")),
     ]
     rules, problems = read_rule_file(BUILTIN)
-    book, checks = AlertBook(), []
+    book, checks = AlertState(), []
     book.use(rules)
     for snapshot in snapshots(series):
         book.observe(snapshot)

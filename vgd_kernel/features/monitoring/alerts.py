@@ -22,8 +22,8 @@ from vgd_kernel.features.monitoring.alerting.alert import (
     UnknownAlertError,
     alert_id,
 )
-from vgd_kernel.features.monitoring.alerting.book import AlertBook
-from vgd_kernel.features.monitoring.alerting.bulletins import Announcer
+from vgd_kernel.features.monitoring.alerting.grouping import AlertGrouper
+from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
 from vgd_kernel.features.monitoring.store import AlertTable
 from vgd_kernel.model.errors import FlowError, PlatformError
@@ -33,9 +33,9 @@ from vgd_kernel.system.tasks import TaskSet
 
 Json = dict[str, Any]
 
-MOST_SILENCES = 200
+MAX_SILENCES = 200
 
-MOST_LETTERS = 20
+MAX_QUEUED = 20
 """Queued notifications per unreachable receiver; a new one displaces the oldest."""
 
 _BROKEN_RULES = "VgdAlertRulesBroken"
@@ -51,22 +51,22 @@ class Alerts:
         table: AlertTable,
         settings: TelemetrySettings,
         root: Path,
-        courier: NotificationSender,
+        sender: NotificationSender,
         *,
         clock: Callable[[], float] = time.time,
     ) -> None:
         """Set up the service; the paths of rule files are relative to ``root``."""
         self._table = table
-        self._courier = courier
+        self._sender = sender
         self._clock = clock
         own = [root / path.expanduser() for path in settings.alert_rules]
         self._files = RuleFiles([BUILTIN, *own] if settings.builtin_alerts else own)
-        self._book = AlertBook()
-        self._announcer = Announcer(settings.alert_wait_s, settings.alert_repeat_s)
+        self._state = AlertState()
+        self._grouper = AlertGrouper(settings.alert_wait_s, settings.alert_repeat_s)
         addresses = ["log", *(each.get_secret_value() for each in settings.alert_to)]
         # the address of a hook is a secret, and stays out of the store
         self._receivers = {hashlib.sha256(to.encode()).hexdigest()[:16]: to for to in addresses}
-        self._letters: dict[str, list[Json]] = {}
+        self._outbox: dict[str, list[Json]] = {}
         self._undelivered: dict[str, str] = {}
         self._subscribers: list[Callable[[Json], object]] = []
         self._is_stored = True
@@ -77,8 +77,8 @@ class Alerts:
         """Restore the stored state, and retry undelivered notifications."""
         stored = await asyncio.to_thread(self._table.read)
         if stored is not None:
-            self._book.restore(stored)
-            self._announcer.restore(stored["announced"])
+            self._state.restore(stored)
+            self._grouper.restore(stored["announced"])
             for receiver in self._receivers.keys() & stored["letters"].keys():
                 for body in stored["letters"][receiver]:
                     self._post(receiver, body)
@@ -92,22 +92,22 @@ class Alerts:
     async def observe(self, snapshot: Snapshot) -> None:
         """Evaluate the rules on a snapshot, and send the notifications that are due."""
         await self._read_rules()
-        evaluation = await asyncio.to_thread(self._book.evaluate, snapshot)  # 0.2 s for 500 flows
-        self._changed(self._book.enter(evaluation, snapshot.time_s))
-        if problems := [*self._files.problems, *self._book.problems]:
+        evaluation = await asyncio.to_thread(self._state.evaluate, snapshot)  # 0.2 s for 500 flows
+        self._changed(self._state.enter(evaluation, snapshot.time_s))
+        if problems := [*self._files.problems, *self._state.problems]:
             summary = "Some alerting rules are not being evaluated."
             self.note(_BROKEN_RULES, summary, description=" ".join(problems[:3]))
         else:
             self.resolve(_BROKEN_RULES)
-        bulletin = self._announcer.due(self._book, snapshot.time_s)
-        if bulletin is not None:
+        group = self._grouper.due(self._state, snapshot.time_s)
+        if group is not None:
             for receiver in self._receivers:
-                self._post(receiver, bulletin.to_json())
+                self._post(receiver, group.to_json())
         await self._store_or_log()
 
     async def _read_rules(self) -> None:
         if await asyncio.to_thread(self._files.refresh):
-            self._book.use(self._files.rules)
+            self._state.use(self._files.rules)
 
     # -- for other parts of the platform ---------------------------------------------------------
 
@@ -131,19 +131,19 @@ class Alerts:
         Name, flow and labels identify it. It is reported, silenced and acknowledged like any other.
         """
         identity = _identity(name, flow, labels)
-        if alert_id({**identity, "severity": severity}) not in self._book.alerts:
+        if alert_id({**identity, "severity": severity}) not in self._state.alerts:
             self.resolve(name, flow=flow, labels=labels)  # it may be there with another severity
         alert = Alert({**identity, "severity": severity}, summary, description, since=self._clock())
-        self._changed(self._book.note(alert))
+        self._changed(self._state.note(alert))
 
     def resolve(
         self, name: str, *, flow: str = "", labels: Mapping[str, str] | None = None
     ) -> None:
         """Resolve an alert that `note` fired, if there is one."""
         identity = _identity(name, flow, labels)
-        for id, alert in tuple(self._book.alerts.items()):
+        for id, alert in tuple(self._state.alerts.items()):
             if alert.is_note and alert.labels == {**identity, "severity": alert.labels["severity"]}:
-                self._changed(self._book.end(id, self._clock()))
+                self._changed(self._state.end(id, self._clock()))
 
     def _changed(self, alerts: Iterable[Alert]) -> None:
         for alert in alerts:
@@ -155,19 +155,19 @@ class Alerts:
 
     def overview(self, since_s: float = 0.0) -> Json:
         """Return current alerts, those resolved since a time, silences and problems."""
-        book = self._book
-        alerts = sorted(book.alerts.values(), key=lambda alert: (alert.state, -alert.since))
-        resolved = (each for each in reversed(book.resolved) if (each.resolved or 0) >= since_s)
+        state = self._state
+        alerts = sorted(state.alerts.values(), key=lambda alert: (alert.state, -alert.since))
+        resolved = (each for each in reversed(state.resolved) if (each.resolved or 0) >= since_s)
         return {
             "alerts": [self._describe(alert) for alert in alerts],
             "resolved": [self._describe(alert) for alert in resolved],
-            "silences": [asdict(silence) for silence in book.silences.values()],
-            "problems": [*self._files.problems, *book.problems, *self._undelivered.values()],
+            "silences": [asdict(silence) for silence in state.silences.values()],
+            "problems": [*self._files.problems, *state.problems, *self._undelivered.values()],
         }
 
     def rules(self) -> list[Json]:
         """Return the alerting rules that are evaluated."""
-        return [rule.to_json() for rule in self._book.rules if not rule.is_recording]
+        return [rule.to_json() for rule in self._state.rules if not rule.is_recording]
 
     async def acknowledge(self, id: str, *, by: str) -> Json:
         """Acknowledge an alert. Reminders stop, but its resolution is still reported.
@@ -176,7 +176,7 @@ class Alerts:
             UnknownAlertError: There is none.
             PlatformError: The store cannot be written.
         """
-        alert = self._book.get(id)
+        alert = self._state.get(id)
         alert.acknowledged = {"by": by, "at": self._clock()}
         await self._store_change()
         return self._describe(alert)
@@ -187,18 +187,18 @@ class Alerts:
         """Temporarily mute the alerts that have all of these labels.
 
         Raises:
-            FlowError: There are `MOST_SILENCES` already.
+            FlowError: There are `MAX_SILENCES` already.
             PlatformError: The store cannot be written.
         """
-        if len(self._book.silences) >= MOST_SILENCES:
+        if len(self._state.silences) >= MAX_SILENCES:
             raise FlowError(
-                f"The limit of {MOST_SILENCES} silences has been reached. Expire some, or silence "
+                f"The limit of {MAX_SILENCES} silences has been reached. Expire some, or silence "
                 "several alerts at once by a shared label."
             )
         silence = Silence(
             secrets.token_hex(5), self._clock() + duration_s, {**matchers}, by, comment
         )
-        self._book.silences[silence.id] = silence
+        self._state.silences[silence.id] = silence
         await self._store_change()
         return asdict(silence)
 
@@ -209,41 +209,43 @@ class Alerts:
             UnknownAlertError: There is none.
             PlatformError: The store cannot be written.
         """
-        if self._book.silences.pop(id, None) is None:
+        if self._state.silences.pop(id, None) is None:
             raise UnknownAlertError(
                 f'Silence "{id}" was not found. It may have expired. See `vgd alerts`.'
             )
         await self._store_change()
 
     def _describe(self, alert: Alert) -> Json:
-        return alert.to_json(silenced=self._book.is_silenced(alert))
+        return alert.to_json(silenced=self._state.is_silenced(alert))
 
     # -- letters and the store -------------------------------------------------------------------
 
     def _post(self, receiver: str, body: Json) -> None:
         self._is_stored = False
-        if receiver not in self._letters:
-            self._letters[receiver] = []
+        if receiver not in self._outbox:
+            self._outbox[receiver] = []
             self._tasks.spawn(self._deliver(receiver))
-        waiting = self._letters[receiver]
+        waiting = self._outbox[receiver]
         waiting.append(body)
-        del waiting[1 : 1 + max(0, len(waiting) - MOST_LETTERS)]  # the first is on its way
+        del waiting[1 : 1 + max(0, len(waiting) - MAX_QUEUED)]  # the first is on its way
 
     async def _deliver(self, receiver: str) -> None:
         """Deliver one receiver's notifications in order, so no recovery overtakes its alert."""
-        to, waiting = self._receivers[receiver], self._letters[receiver]
+        to, waiting = self._receivers[receiver], self._outbox[receiver]
         while waiting:
             body = waiting[0]
             level = logging.WARNING if body["status"] == "firing" else logging.INFO
             topic = f"alerts/{body['status']}"
-            letter = Notification(to, body["subject"], body["text"], topic, body, level, _shown(to))
-            if await self._courier.deliver(
-                letter, partial(self._undelivered.__setitem__, receiver)
+            message = Notification(
+                to, body["subject"], body["text"], topic, body, level, _shown(to)
+            )
+            if await self._sender.deliver(
+                message, partial(self._undelivered.__setitem__, receiver)
             ):
                 self._undelivered.pop(receiver, None)
             del waiting[0]
             self._is_stored = False
-        del self._letters[receiver]
+        del self._outbox[receiver]
 
     async def _store_change(self) -> None:
         self._is_stored = False
@@ -265,11 +267,11 @@ class Alerts:
         async with self._storing:
             if self._is_stored:
                 return
-            letters = {receiver: [*bodies] for receiver, bodies in self._letters.items()}
-            outgoing = {"announced": self._announcer.to_json(), "letters": letters}
+            letters = {receiver: [*bodies] for receiver, bodies in self._outbox.items()}
+            outgoing = {"announced": self._grouper.to_json(), "letters": letters}
             self._is_stored = True
             try:
-                await asyncio.to_thread(self._table.write, self._book.to_json() | outgoing)
+                await asyncio.to_thread(self._table.write, self._state.to_json() | outgoing)
             except BaseException:
                 self._is_stored = False
                 raise

@@ -22,7 +22,7 @@ _ROWS = {
 _UNITS = {"seconds": "s", "bytes": "bytes"}
 _WIDTH, _HEIGHT = 8, 7
 """The size of a panel; Grafana's grid is 24 wide."""
-_MOST_LINES = 20
+_MAX_LINES = 20
 """Limit for each query, so that 500 flows stay readable."""
 
 
@@ -114,10 +114,10 @@ def _queries(metric: Metric) -> Iterator[tuple[str, str]]:
         rate = f"rate({metric.name}_bucket{{{chosen}}}[$__rate_interval])"
         for share, name in ((0.5, "p50"), (0.99, "p99")):
             query = f"histogram_quantile({share}, sum by ({', '.join([*labels, 'le'])}) ({rate}))"
-            yield f"topk({_MOST_LINES}, {query})", f"{legend} {name}"
+            yield f"topk({_MAX_LINES}, {query})", f"{legend} {name}"
         return
     values = f"{metric.name}{{{chosen}}}"
     if metric.kind == "counter":
         values = f"rate({values}[$__rate_interval])"
     pick = "bottomk" if metric.name.endswith(("_up", "_available_bytes")) else "topk"
-    yield f"{pick}({_MOST_LINES}, sum by ({by}) ({values}))", legend
+    yield f"{pick}({_MAX_LINES}, sum by ({by}) ({values}))", legend

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from vgd_kernel.features.monitoring.alerting.rules import MOST_BYTES, Rule, read_rules
+from vgd_kernel.features.monitoring.alerting.rules import MAX_BYTES, Rule, read_rules
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.files import file_stamp
 
@@ -22,7 +22,7 @@ def read_rule_file(path: Path) -> tuple[list[Rule], list[str]]:
         if path.exists() and not path.is_file():  # a pipe would never end
             raise OSError(0, "it is not a file")
         with path.open("rb") as file:
-            data = file.read(MOST_BYTES + 1)
+            data = file.read(MAX_BYTES + 1)
     except OSError as error:
         raise FlowError(f"Cannot read the Prometheus rule file {path}: {error.strerror}.") from None
     return read_rules(data, "built-in" if path == BUILTIN else path.name)

@@ -7,8 +7,7 @@ from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.jobs.delivery import NotificationSender
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.monitoring.alerts import Alerts
-from vgd_kernel.features.monitoring.cluster_samples import ClusterSamples
-from vgd_kernel.features.monitoring.collector import Collector
+from vgd_kernel.features.monitoring.collector import ClusterSamples, Collector
 from vgd_kernel.features.monitoring.series.recorder import Recorder
 from vgd_kernel.features.monitoring.settings import SeriesSettings
 from vgd_kernel.features.monitoring.store import AlertTable
@@ -19,8 +18,8 @@ def setup(platform: Platform) -> Hooks:
     settings, deployments = platform.settings, platform[Deployments]
     collector = Collector(settings.telemetry.metrics_interval_s)
     collector.add_source(ClusterSamples(deployments))
-    courier = NotificationSender(settings[ScheduleSettings], deployments.send)
-    alerts = Alerts(platform.store[AlertTable], settings.telemetry, platform.root, courier)
+    sender = NotificationSender(settings[ScheduleSettings], deployments.send)
+    alerts = Alerts(platform.store[AlertTable], settings.telemetry, platform.root, sender)
     collector.subscribe(alerts.observe)
     recorder = Recorder(platform.store.folder, settings[SeriesSettings], alerts)
     collector.subscribe(recorder.take)

@@ -17,7 +17,7 @@ from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.model.tracing import TRACE_VARIABLE, Span, Tracing
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 
-MOST_WAITING = 20_000
+MAX_QUEUED = 20_000
 """Maximum queued spans; beyond it the oldest are dropped, so flows keep running."""
 
 BATCH = 512
@@ -36,8 +36,8 @@ def make_tracing(settings: TelemetrySettings, environment: Mapping[str, str]) ->
     """Return the configured service; a job's run continues its caller's trace."""
 
     def share_of(run: str) -> float:
-        is_meant = not settings.trace_flows or deployment_of(run) in settings.trace_flows
-        return settings.trace_share if is_meant else 0.0
+        is_traced = not settings.trace_flows or deployment_of(run) in settings.trace_flows
+        return settings.trace_share if is_traced else 0.0
 
     if not settings.trace_endpoint:
         return Tracing(share_of)
@@ -54,7 +54,7 @@ class Exporter:
     def __init__(self, endpoint: str) -> None:
         """Take the address of the back end, with or without ``/v1/traces``."""
         self._url = endpoint.rstrip("/").removesuffix("/v1/traces") + "/v1/traces"
-        self._waiting: deque[Span] = deque(maxlen=MOST_WAITING)
+        self._waiting: deque[Span] = deque(maxlen=MAX_QUEUED)
         self._thread: threading.Thread | None = None
         self._starting = threading.Lock()
         self._closed = threading.Event()

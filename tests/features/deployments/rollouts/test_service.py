@@ -17,7 +17,7 @@ from vgd_kernel.features.deployments.rollouts import service as rollouts
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.store.copies import CopyTable
 from vgd_kernel.features.deployments.store.state import StateTable
-from vgd_kernel.features.monitoring.cluster_samples import ClusterSamples
+from vgd_kernel.features.monitoring.collector import ClusterSamples
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.telemetry.snapshot import Sample
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from vgd_kernel.features.monitoring.influx import Influx
-from vgd_kernel.features.monitoring.line_protocol import line
+from vgd_kernel.features.monitoring.influx import Influx, line
 from vgd_kernel.features.monitoring.nodes._influx import COLOR, Connection, nanoseconds, points_of
 from vgd_kernel.model import (
     Context,

@@ -25,11 +25,11 @@ from vgd_kernel.features.monitoring.promql.syntax import (
 )
 from vgd_kernel.model.times import parse_duration
 
-MOST_CHARACTERS = 10_000
-MOST_TERMS = 100
+MAX_CHARACTERS = 10_000
+MAX_TERMS = 100
 """Bounds the depth of the tree, which is parsed and evaluated by recursion."""
 
-LONGEST_RANGE_S = 86_400.0
+MAX_RANGE_S = 86_400.0
 """Ranges are held in memory."""
 
 _TOKEN = re.compile(
@@ -62,12 +62,12 @@ def parse(text: str) -> Expression:
     Raises:
         PromqlError: It is wrong, too large, or uses what is not supported; names that.
     """
-    if len(text) > MOST_CHARACTERS:
+    if len(text) > MAX_CHARACTERS:
         raise PromqlError(
             f"the expression has {len(text):,} characters, which exceeds the limit of "
-            f"{MOST_CHARACTERS:,}. Move parts of it into recording rules."
+            f"{MAX_CHARACTERS:,}. Move parts of it into recording rules."
         )
-    return _Parser(text).whole()
+    return _Parser(text).parse()
 
 
 def strict_duration(text: str) -> float:
@@ -101,7 +101,7 @@ class _Parser:
             offset += len(word)
         self._tokens.append(("end", "", offset))
 
-    def whole(self) -> Expression:
+    def parse(self) -> Expression:
         expression = self._expression(0)
         self._take("end", "an operator or the end of the expression")
         return expression
@@ -168,9 +168,9 @@ class _Parser:
 
     def _term(self) -> Expression:
         self._terms += 1
-        if self._terms > MOST_TERMS:
+        if self._terms > MAX_TERMS:
             raise PromqlError(
-                f"the expression exceeds the limit of {MOST_TERMS} terms. Move parts of it into "
+                f"the expression exceeds the limit of {MAX_TERMS} terms. Move parts of it into "
                 "recording rules."
             )
         term = self._primary()
@@ -276,7 +276,7 @@ class _Parser:
         range_s = strict_duration(self._take("duration", "a duration such as 5m"))
         if self._next == ":":
             _unsupported("a subquery")
-        if not 0 < range_s <= LONGEST_RANGE_S:
+        if not 0 < range_s <= MAX_RANGE_S:
             _unsupported(f"a range of {range_s:g} s", "one from 1ms to 1d")
         self._expect("]")
         return replace(selector, range_s=range_s)

@@ -12,7 +12,7 @@ from vgd_kernel.features.audit.extension import Watch
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.model.times import Seconds
 
-LONGEST_SILENCE_S = 366 * 86_400
+MAX_SILENCE_S = 366 * 86_400
 
 _Text = Annotated[str, Field(max_length=500)]
 
@@ -51,7 +51,7 @@ class SilenceBody(Body):
     """The labels of the alerts to mute, and the duration."""
 
     matchers: dict[_Text, _Text] = Field(min_length=1, max_length=20)
-    duration_s: Seconds = Field(default=3600.0, gt=0, le=LONGEST_SILENCE_S)
+    duration_s: Seconds = Field(default=3600.0, gt=0, le=MAX_SILENCE_S)
     comment: _Text = ""
 
 

@@ -21,9 +21,9 @@ from vgd_kernel.features.tables.nodes._page.plotly_script import plotly_script
 
 LATEST_S = 1e11
 """The latest time in a query: the year 5138."""
-MOST_POINTS = 2000
+MAX_POINTS = 2000
 """Limit per series in a response; a longer range gets a coarser step."""
-MOST_NAMES, MOST_FLOWS, MOST_SERIES = 20, 50, 500
+MAX_NAMES, MAX_FLOWS, MAX_SERIES = 20, 50, 500
 
 
 class OperationsHandler(VGDHandler):
@@ -53,11 +53,11 @@ class SeriesHandler(VGDHandler):
         statistic = self.get_query_argument("statistic", "mean")
         end_s = self.query_number("end", time.time(), most=LATEST_S)
         start_s = max(end_s - self.query_number("span", 3600, most=LATEST_S, unit="s"), 0)
-        points = max(self.query_number("points", 360, most=MOST_POINTS), 1)
-        if len(names) > MOST_NAMES or len(flows) + len(workers) > MOST_FLOWS:
+        points = max(self.query_number("points", 360, most=MAX_POINTS), 1)
+        if len(names) > MAX_NAMES or len(flows) + len(workers) > MAX_FLOWS:
             raise BodyError(
                 f"The query has {len(names)} names and {len(flows) + len(workers)} flows and "
-                f"workers, but the limits are {MOST_NAMES} and {MOST_FLOWS}. Split the request.",
+                f"workers, but the limits are {MAX_NAMES} and {MAX_FLOWS}. Split the request.",
                 [],
             )
         if statistic not in ("mean", "min", "max"):
@@ -82,9 +82,9 @@ class SeriesHandler(VGDHandler):
                     {"name": it.name, "labels": it.labels, "times": it.times, "values": it.values}
                     for it in series
                 ]
-                if len(answer) > MOST_SERIES:
+                if len(answer) > MAX_SERIES:
                     raise BodyError(
-                        f"The query matches more than {MOST_SERIES} series. Filter by flow or "
+                        f"The query matches more than {MAX_SERIES} series. Filter by flow or "
                         "worker.",
                         [],
                     )

@@ -54,8 +54,8 @@ def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
     levels["memory_bytes"] = (
         sum(it.value for it in memory if it.labels["worker"] in workers) or None
     )
-    if wanted := snapshot.total("vgd_flow_wanted", **of):
-        levels["up"] = min((snapshot.total("vgd_flow_up", **of) or 0) / wanted, 1.0)
+    if desired := snapshot.total("vgd_flow_wanted", **of):
+        levels["up"] = min((snapshot.total("vgd_flow_up", **of) or 0) / desired, 1.0)
     if of:
         levels["revision"] = snapshot.total("vgd_flow_revision", **of)
         levels["faults"] = snapshot.total("vgd_flow_faults", **of) or None

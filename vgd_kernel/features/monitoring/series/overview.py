@@ -161,10 +161,10 @@ def _row(name: str, levels: Mapping[str, float], verdicts: Sequence[Verdict], st
     if state == "degraded":
         reason = verdicts[0][1]  # the cause, not the errors that follow from it
     label = _RUNNING.get(health, health) if state == "running" else state
-    return {"name": name, "health": health, "label": label, "reason": reason, **_figures(levels)}
+    return {"name": name, "health": health, "label": label, "reason": reason, **_metrics(levels)}
 
 
-def _figures(levels: Mapping[str, float]) -> Json:
+def _metrics(levels: Mapping[str, float]) -> Json:
     return {short: levels.get(short) for short in FLOW_SERIES}
 
 
@@ -176,6 +176,6 @@ def _overview(
         "time": time_s,
         "is_live": is_live,
         "counts": {health: counts[health] for health in HEALTHS},
-        "total": _figures(total),
+        "total": _metrics(total),
         "flows": sorted(rows, key=lambda row: (HEALTHS.index(row["health"]), row["name"])),
     }

@@ -16,17 +16,15 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from vgd_kernel.features.monitoring.alerting.alert import Alert, Silence, UnknownAlertError
-from vgd_kernel.features.monitoring.alerting.rules import Rule, runbook_of
-from vgd_kernel.features.monitoring.alerting.templates import render
-from vgd_kernel.features.monitoring.promql.evaluation import Vector, evaluate
-from vgd_kernel.features.monitoring.promql.history import MOST_POINTS, History
+from vgd_kernel.features.monitoring.alerting.rules import Rule, render, runbook_of
+from vgd_kernel.features.monitoring.promql.evaluation import MAX_POINTS, History, Vector, evaluate
 from vgd_kernel.features.monitoring.promql.syntax import PromqlError, selectors
 from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot
 
-MOST_PER_RULE = 2000
+MAX_PER_RULE = 2000
 """A rule that yields more series is refused; it probably lacks an aggregation."""
 
-KEPT_RESOLVED = 1000
+MAX_RESOLVED = 1000
 
 NOTE_LIFE_S = 86_400.0
 """A note that is not renewed resolves automatically after this time."""
@@ -50,7 +48,7 @@ class Evaluation:
     problems: list[str] = field(default_factory=list)
 
 
-class AlertBook:
+class AlertState:
     """The alerts and silences of one platform.
 
     Attributes:
@@ -64,12 +62,12 @@ class AlertBook:
     def __init__(self) -> None:
         self.rules: Sequence[Rule] = ()
         self.alerts: dict[str, Alert] = {}
-        self.resolved: deque[Alert] = deque(maxlen=KEPT_RESOLVED)
+        self.resolved: deque[Alert] = deque(maxlen=MAX_RESOLVED)
         self.silences: dict[str, Silence] = {}
         self.problems: list[str] = []
         self._history = History()
         self._began_s: dict[str, float] = {}
-        self._kept_until_s: dict[str, float] = {}
+        self._expires_s: dict[str, float] = {}
         self._keep_firing_s: dict[str, float] = {}
 
     @property
@@ -122,19 +120,19 @@ class AlertBook:
 
     def _vector(self, rule: Rule) -> Vector:
         vector = evaluate(rule.expression, self._history)
-        if len(vector) > MOST_PER_RULE and not rule.is_recording:
+        if len(vector) > MAX_PER_RULE and not rule.is_recording:
             raise PromqlError(
                 f"it produces {len(vector):,} alerts, which exceeds the limit of "
-                f"{MOST_PER_RULE:,}. Aggregate them, for example with sum by (flow) (…)."
+                f"{MAX_PER_RULE:,}. Aggregate them, for example with sum by (flow) (…)."
             )
         return vector
 
-    def _hold(self, id: str, news: Alert, rule: Rule) -> list[Alert]:
+    def _hold(self, id: str, latest: Alert, rule: Rule) -> list[Alert]:
         """Record that an alert's condition holds; return the alert if it begins to fire."""
-        alert = self.alerts.setdefault(id, news)
-        alert.summary, alert.description = news.summary, news.description
-        alert.runbook, alert.value = news.runbook, news.value
-        self._kept_until_s.pop(id, None)
+        alert = self.alerts.setdefault(id, latest)
+        alert.summary, alert.description = latest.summary, latest.description
+        alert.runbook, alert.value = latest.runbook, latest.value
+        self._expires_s.pop(id, None)
         self._keep_firing_s[id] = rule.keep_firing_s
         began_s = self._began_s.setdefault(id, self.now_s)
         if alert.state == "pending" and self.now_s - began_s >= rule.for_s:
@@ -143,22 +141,22 @@ class AlertBook:
         return []
 
     def _is_over(self, id: str, alert: Alert) -> bool:
-        kept_s = self._keep_firing_s.get(id, 0.0) if alert.state == "firing" else 0.0
-        return self.now_s >= self._kept_until_s.setdefault(id, self.now_s + kept_s)
+        grace_s = self._keep_firing_s.get(id, 0.0) if alert.state == "firing" else 0.0
+        return self.now_s >= self._expires_s.setdefault(id, self.now_s + grace_s)
 
-    def note(self, news: Alert) -> list[Alert]:
+    def note(self, latest: Alert) -> list[Alert]:
         """Fire an alert that no rule raises, or renew it; return it when it is new."""
-        id = news.id
-        alert = self.alerts.setdefault(id, news)
-        alert.summary, alert.description = news.summary, news.description
+        id = latest.id
+        alert = self.alerts.setdefault(id, latest)
+        alert.summary, alert.description = latest.summary, latest.description
         alert.state, alert.is_note = "firing", True
-        self._kept_until_s[id] = self.now_s + NOTE_LIFE_S
-        return [alert] if alert is news else []
+        self._expires_s[id] = self.now_s + NOTE_LIFE_S
+        return [alert] if alert is latest else []
 
     def end(self, id: str, time_s: float) -> list[Alert]:
         """End an alert; return it when it was firing."""
         alert = self.alerts.pop(id)
-        for times in (self._began_s, self._kept_until_s, self._keep_firing_s):
+        for times in (self._began_s, self._expires_s, self._keep_firing_s):
             times.pop(id, None)
         if alert.state != "firing":
             return []
@@ -194,15 +192,13 @@ class AlertBook:
         """Restore the state from `to_json`."""
         for alert in (Alert(**fields) for fields in stored["firing"]):
             self.alerts[alert.id] = alert
-            self._kept_until_s[alert.id] = self.now_s + (
-                NOTE_LIFE_S if alert.is_note else WARM_UP_S
-            )
+            self._expires_s[alert.id] = self.now_s + (NOTE_LIFE_S if alert.is_note else WARM_UP_S)
         self.resolved.extend(Alert(**fields) for fields in stored["resolved"])
         self.silences = {fields["id"]: Silence(**fields) for fields in stored["silences"]}
 
 
 _CUT = (
-    f"the rules' ranges need more than {MOST_POINTS:,} points, so the oldest are dropped. Shorten "
+    f"the rules' ranges need more than {MAX_POINTS:,} points, so the oldest are dropped. Shorten "
     "the ranges, or use recording rules that aggregate."
 )
 

@@ -14,7 +14,7 @@ from itertools import groupby
 from typing import Any
 
 from vgd_kernel.features.monitoring.alerting.alert import Alert
-from vgd_kernel.features.monitoring.alerting.book import AlertBook
+from vgd_kernel.features.monitoring.alerting.state import AlertState
 
 LISTED = 10
 """Maximum alerts of one name that a text lists; the rest are counted."""
@@ -24,7 +24,7 @@ _SEVERITIES = {"critical": 0, "warning": 1, "info": 2}
 
 
 @dataclass(frozen=True, slots=True)
-class Bulletin:
+class AlertGroup:
     """One notification about a group of alerts."""
 
     firing: Sequence[Alert]
@@ -76,7 +76,7 @@ def _paragraphs(alerts: Sequence[Alert]) -> Iterator[str]:
         yield "\n".join(lines)
 
 
-class Announcer:
+class AlertGrouper:
     """Tracks which alerts were reported, and decides when the next notification is due."""
 
     def __init__(self, wait_s: float, repeat_s: float) -> None:
@@ -84,40 +84,40 @@ class Announcer:
         self._wait_s = wait_s
         self._repeat_s = repeat_s
         self._announced: dict[str, tuple[Alert, float]] = {}
-        self._news_since_s: dict[str, float] = {}
+        self._changed_s: dict[str, float] = {}
         self._last_s: dict[str, float] = {}
 
-    def due(self, book: AlertBook, time_s: float) -> Bulletin | None:
+    def due(self, state: AlertState, time_s: float) -> AlertGroup | None:
         """Return the notification that is due now, if any, and mark it as sent."""
-        now_s, announced = book.now_s, self._announced
-        firing = {id: alert for id, alert in book.alerts.items() if alert.state == "firing"}
-        audible = {id: alert for id, alert in firing.items() if not book.is_silenced(alert)}
+        now_s, announced = state.now_s, self._announced
+        firing = {id: alert for id, alert in state.alerts.items() if alert.state == "firing"}
+        unmuted = {id: alert for id, alert in firing.items() if not state.is_silenced(alert)}
         for id in [id for id in announced if id not in firing]:
-            if book.is_silenced(announced[id][0]):
+            if state.is_silenced(announced[id][0]):
                 del announced[id]
         ended = {id: alert for id, (alert, _) in announced.items() if id not in firing}
-        news = {
+        changes = {
             id: alert
-            for id, alert in audible.items()
+            for id, alert in unmuted.items()
             if not alert.acknowledged
             and (id not in announced or now_s - announced[id][1] >= self._repeat_s)
         }
-        names = {alert.name for alert in (*news.values(), *ended.values())}
-        self._news_since_s = {name: self._news_since_s.get(name, now_s) for name in names}
+        names = {alert.name for alert in (*changes.values(), *ended.values())}
+        self._changed_s = {name: self._changed_s.get(name, now_s) for name in names}
         if not any(self._has_waited(name, now_s) for name in names):
             return None
-        self._news_since_s = {}
+        self._changed_s = {}
         self._last_s |= dict.fromkeys(names, now_s)
         self._announced = {id: entry for id, entry in announced.items() if id not in ended}
-        self._announced |= {id: (alert, now_s) for id, alert in news.items()}
+        self._announced |= {id: (alert, now_s) for id, alert in changes.items()}
         resolved = [
             replace(a, state="resolved", resolved=a.resolved or time_s) for a in ended.values()
         ]
-        return Bulletin([replace(alert) for alert in news.values()], resolved)
+        return AlertGroup([replace(alert) for alert in changes.values()], resolved)
 
     def _has_waited(self, name: str, now_s: float) -> bool:
         is_recent = name in self._last_s and now_s - self._last_s[name] < _GAP * self._wait_s
-        return not is_recent and now_s - self._news_since_s[name] >= self._wait_s
+        return not is_recent and now_s - self._changed_s[name] >= self._wait_s
 
     def to_json(self) -> list[dict[str, Any]]:
         """Return the reported alerts whose resolution has not been reported yet."""
