@@ -1,11 +1,10 @@
-"""What stands on a node without a name: a text made of its fields, as Node-RED's editor does.
+"""Label templates, which name an unnamed node after its fields, as Node-RED's editor does.
 
-A `Label` is a text with places for fields in braces: ``{topic}``, deeper ``{rules.0.p}``, the
-number of items ``{rules.length}``, the first character ``{units:1}``; of a negative number
-``{-duration}`` is the part behind the sign. A label applies while all of its fields have a value
-(``{repeat:0}`` only asks for one) and all its conditions hold; the first that applies is taken. The
-twin is
-``labextension/src/model/labels.ts``; ``tests/web/fixtures/labels.json`` has cases for both.
+A `Label` has placeholders in braces: a field ``{topic}``, a nested field ``{rules.0.p}``, a count
+``{rules.length}``, the first character ``{units:1}``, or a negative number without its sign
+``{-duration}``. The first label whose fields all have a value and whose conditions hold is used.
+``{repeat:0}`` requires a value without showing it. The TypeScript counterpart is
+``labextension/src/model/labels.ts``, and ``tests/web/fixtures/labels.json`` tests both.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ if TYPE_CHECKING:
     from vgd_kernel.model.node import Node
 
 LONGEST = 32
-"""Characters of one field that are shown: Node-RED shows a payload of up to 24, a command whole."""
+"""The characters shown per field. Node-RED shows up to 24 of a payload, and a full command."""
 
 _PLACE = re.compile(r"\{(-?)([\w.]+)(?::(\d+))?\}")
 
@@ -62,7 +61,7 @@ def first_of(labels: Iterable[Label], raw: Mapping[str, Any]) -> str:
 
 
 def node_label(entry: Mapping[str, Any], cls: type[Node] | None) -> str:
-    """Return what stands on a node: its name, else what its type makes of its fields."""
+    """Return the text on a node: its name, or else a label built from its fields."""
     texts = (entry.get("name"), entry.get("label"))
     own = next((text for text in texts if text and isinstance(text, str)), "")
     if cls is None:

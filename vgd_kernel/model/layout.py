@@ -1,4 +1,4 @@
-"""Places for nodes that have none: columns along the wires, rows in document order."""
+"""Automatic layout of nodes without a position: columns follow wires, rows document order."""
 
 from __future__ import annotations
 
@@ -8,18 +8,18 @@ from typing import Any
 from vgd_kernel.model.wiring import wires_of
 
 STEP_X, STEP_Y = 210, 70
-"""Distance of columns and rows in pixels: a wide label fits, wires stay readable."""
+"""The column and row spacing in pixels, which fits a wide label and keeps wires readable."""
 
 FIRST_X, FIRST_Y = 165, 60
-"""Centre of the first node."""
+"""The center of the first node."""
 
 
 PICTURE_X, PICTURE_Y = 262, 200
-"""How far from the centre of a node the picture reaches that it displays: to the right, down."""
+"""How far a displayed image extends right and down from the center of its node."""
 
 
 def is_placed(entry: Mapping[str, Any]) -> bool:
-    """Tell whether an entry has a place on the canvas."""
+    """Return whether an entry has a position on the canvas."""
     return all(
         isinstance(entry.get(key), (int, float)) and not isinstance(entry.get(key), bool)
         for key in ("x", "y")
@@ -29,14 +29,10 @@ def is_placed(entry: Mapping[str, Any]) -> bool:
 def place(
     entries: Iterable[Mapping[str, Any]], *, step_y: float = STEP_Y
 ) -> dict[str, tuple[float, float]]:
-    """Return a centre for every node of one tab, by id.
+    """Return the center of every node of one tab, by ID. ``step_y`` is the row spacing.
 
-    Nodes that have a place keep it; the others stand below them, each one column behind the
-    nearest node that is wired to it.
-
-    Args:
-        entries: The nodes.
-        step_y: From row to row.
+    Nodes with a position keep it. The others go below them, each one column to the right of its
+    nearest sender.
     """
     nodes = {str(entry["id"]): entry for entry in entries}
     places = {id: (float(e["x"]), float(e["y"])) for id, e in nodes.items() if is_placed(e)}
@@ -57,14 +53,14 @@ def free_spot(
     entries: Iterable[Mapping[str, Any]],
     displays: Callable[[str], bool],
 ) -> tuple[float, float]:
-    """Return the first free place for a node at a point or below it, in steps of a row.
+    """Return the first free position at a point or in a row below it.
 
     Args:
-        x: Centre of the node.
-        y: Likewise.
-        type: Its type.
-        entries: What stands there already.
-        displays: Tells whether a type draws a picture below its nodes; nothing lies under it.
+        x: The node's horizontal center.
+        y: The node's vertical center.
+        type: The node type.
+        entries: The existing nodes.
+        displays: Returns whether a type shows an image below its nodes, which needs free space.
     """
     placed = [(e["x"], e["y"], e["type"]) for e in entries if is_placed(e)]
     draws = displays(type)

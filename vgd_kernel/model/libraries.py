@@ -1,4 +1,4 @@
-"""Heavy libraries: whether they are installed, and importing them beside the flows."""
+"""Checks that optional libraries are installed, and imports heavy ones in the background."""
 
 from __future__ import annotations
 
@@ -63,10 +63,10 @@ def import_failure(error: ImportError, extra: str) -> str:
 
 
 def need_libraries(spec: NodeSpec, node: str) -> None:
-    """Look for the modules that a node type names, without importing them.
+    """Check that the modules that a node type needs are installed, without importing them.
 
     Raises:
-        NodeConfigError: Some are missing; its finding says what to install.
+        NodeConfigError: Some are missing. The problem says what to install.
     """
     names = dict.fromkeys(name.partition(".")[0] for name in spec.modules)
     missing = [name for name in names if sys.modules.get(name) is None and not _is_there(name)]
@@ -94,10 +94,10 @@ def _is_there(name: str) -> bool:
 
 @cache
 def load_beside(name: str) -> Thread:
-    """Begin to import a library on a thread, once; return the thread.
+    """Start importing a library in a thread, once, and return the thread.
 
-    Imported for the first message it would stop all flows of the process: for seconds, with pandas.
-    Who imports it meanwhile waits until it is there.
+    Importing it on the first message would block all flows of the process, for seconds in the case
+    of pandas. Another import of it in the meantime waits for this one.
     """
     loading = Thread(target=_load, args=(name,), name=f"import {name}")
     loading.start()
@@ -127,5 +127,5 @@ def load_on_lasting_thread(name: str) -> None:
 
 
 def _load(name: str) -> None:
-    with contextlib.suppress(ImportError):  # who needs it tells that it is missing
+    with contextlib.suppress(ImportError):  # the code that uses it reports the error
         import_module(name)

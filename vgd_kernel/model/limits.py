@@ -1,6 +1,6 @@
-"""How much may wait in a flow, and what happens when more comes.
+"""The queue limit of a flow, and its overflow policy.
 
-A tab says so under its ``vgd`` key, which Node-RED ignores:
+A tab sets it under its ``vgd`` key, which Node-RED ignores:
 
     {"id": "tab", "type": "tab", "vgd": {"queue": {"limit": 10000, "policy": "wait"}}}
 """
@@ -15,20 +15,19 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from vgd_kernel.model.errors import NodeConfigError, Problem, wanted
 
 QueuePolicy = Literal["wait", "drop-oldest", "drop-newest", "fail"]
-"""What happens to a flow whose queue is full.
+"""The behavior of a flow whose queue is full.
 
-``wait``: nothing is lost, sources of messages pause until half of the queue is worked off.
-``drop-oldest``, ``drop-newest``: what is over the limit is dropped and counted.
-``fail``: a fuse; all that is queued is given up, and the node with the longest queue fails.
+``wait`` loses nothing, and pauses the sources until half of the queue has drained. ``drop-oldest``
+and ``drop-newest`` drop and count the excess messages. ``fail`` discards all queued messages and
+fails the node with the longest queue.
 """
 
 
 class QueueLimit(BaseModel):
-    """The limit of one flow.
+    """The queue limit of one flow.
 
     Attributes:
-        limit: Messages that may be queued for the nodes of the flow or be in the hands of its
-            asynchronous handlers.
+        limit: The maximum number of messages that are queued or in asynchronous handlers.
         policy: What happens when there are more.
     """
 
@@ -39,7 +38,7 @@ class QueueLimit(BaseModel):
 
 
 def queue_limit(entry: Mapping[str, Any], default: QueueLimit) -> QueueLimit:
-    """Return the limit of a tab; what it leaves open is that of the default.
+    """Return the limit of a tab. Unset fields come from the default.
 
     Raises:
         NodeConfigError: Names each field that is wrong.
@@ -57,7 +56,7 @@ def queue_limit(entry: Mapping[str, Any], default: QueueLimit) -> QueueLimit:
 
 
 def check_limits(entries: Iterable[Mapping[str, Any]]) -> tuple[Problem, ...]:
-    """Return what is wrong with the limits of tabs."""
+    """Return the problems of the tabs' queue limits."""
     problems: list[Problem] = []
     for entry in entries:
         if entry.get("type") == "tab":

@@ -25,7 +25,7 @@ UNCHANGED = "__PWRD__"
 """What Node-RED's editor sends in place of a password that it does not know."""
 
 SHORTEST = 4
-"""Length of the shortest value that counts as a secret because of its field's name."""
+"""The minimum length of a value that counts as a secret because of its field's name."""
 
 Replace = Callable[[str, str], str]
 """Takes the name of a field and its secret, and returns what replaces the secret."""
@@ -69,7 +69,7 @@ LITERAL_TYPES = ("str", "other", "", None)
 
 @lru_cache(maxsize=4096)
 def is_secret_name(name: str) -> bool:
-    """Tell whether a name promises a secret: ``apiKey``, ``headers.authorization``."""
+    """Return whether a name suggests a secret: ``apiKey``, ``headers.authorization``."""
     return bool(_NAME.search(_CAMEL.sub("_", name)))
 
 

@@ -1,8 +1,8 @@
-"""The message: a plain ``dict`` that its receiver owns.
+"""The message, a plain ``dict`` that its receiver owns, and functions that clone it.
 
-``msg["payload"]``, ``msg["topic"]`` and ``msg["_msgid"]`` are conventions, not fields. A
-sender hands the same object to the first wire and a clone to every further one (Node-RED's
-rule), so a receiver may change what it gets.
+``msg["payload"]``, ``msg["topic"]`` and ``msg["_msgid"]`` are conventions, not fields. As in
+Node-RED, the first wire gets the sender's object and every other wire gets a clone, so a receiver
+may modify its message.
 """
 
 from __future__ import annotations
@@ -21,19 +21,15 @@ class _Undefined:
     __slots__ = ()
 
     def __bool__(self) -> bool:
-        """Undefined is false."""
         return False
 
     def __repr__(self) -> str:
-        """Return ``UNDEFINED``."""
         return "UNDEFINED"
 
     def __copy__(self) -> _Undefined:
-        """Undefined is one object."""
         return self
 
     def __deepcopy__(self, memo: dict[int, Any]) -> _Undefined:
-        """Undefined is one object."""
         return self
 
 
@@ -50,15 +46,15 @@ SENDER = "_sender"
 """Key under which a node with ``knows_senders`` finds the id of the node that sent a message."""
 
 READ_FROM = "_readFrom"
-"""Key under which *read table* repeats ``filename``, so that *write table* spares that file. It is
-no business of people's, and a debug node leaves it out."""
+"""The key in which *read table* repeats ``filename``, so that *write table* does not overwrite that
+file. It is internal, so the debug node omits it."""
 
 IMMUTABLE = frozenset({str, int, float, bool, bytes, complex, type(None), _Undefined})
 """Types whose values may be shared."""
 
 
 def as_given(msg: Message) -> Message:
-    """Return a message as it was handed in, also to an inject node; it may be the same."""
+    """Return a message as it was passed in, unwrapping the properties for an inject node."""
     given = msg.get(GIVEN_KEY)
     return msg if given is None else {**given, "_msgid": msg.get("_msgid")}
 
@@ -112,7 +108,7 @@ def clone_value(value: Any, memo: dict[int, Any] | None = None) -> Any:
 
 
 def _clone_other(value: Any, memo: dict[int, Any]) -> Any:
-    """Copy what is neither immutable nor a plain dict or list; share it when it refuses."""
+    """Copy a value that is not immutable or a plain dict or list. Share it if that fails."""
     try:
         copied = value.copy(deep=False) if _is_lazy_table(value) else copy.deepcopy(value, memo)
     except Exception:  # noqa: BLE001 - any type may refuse in any way; Node-RED shares it then

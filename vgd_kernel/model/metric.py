@@ -8,14 +8,14 @@ from typing import Literal
 
 @dataclass(frozen=True, slots=True)
 class Metric:
-    """A row of the table of metrics; a feature lists its own in ``metrics.METRICS``.
+    """A Prometheus metric. A feature lists its own in ``metrics.METRICS``.
 
     Attributes:
-        name: As Prometheus knows it; the samples of a histogram add a suffix.
-        kind: A counter only grows until it starts again at 0.
-        unit: Empty for a plain number.
-        labels: Names of its labels; buckets also have ``le``.
-        sentence: What it is.
+        name: Its Prometheus name. The samples of a histogram add a suffix.
+        kind: Its Prometheus type. A counter only increases, until it resets to 0.
+        unit: The unit, or empty for a plain number.
+        labels: The label names. Buckets also have ``le``.
+        sentence: The help text.
     """
 
     name: str

@@ -1,7 +1,7 @@
-"""Fields that a node type does not have, with almost the name of one that it has.
+"""Checks for misspelled field names.
 
-A flow file may say more of a node than its type knows, so such a field is no error by itself. In
-some thousand flows of Node-RED's users only a typing error was that close to a known name.
+A flow file may have fields that a node type does not know, so an unknown field is not an error. In
+several thousand Node-RED flows, only typos were this close to a known name.
 """
 
 from __future__ import annotations
@@ -14,17 +14,11 @@ from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 
 ALIKE = 0.8
-"""How much of two names has to be the same: `timout` and `timeout`, not `output` and `outputs2`."""
+"""The minimum similarity. `timout` matches `timeout`, but `output` not `outputs2`."""
 
 
 def misspelt(cls: type[Node], names: Iterable[str], node: str) -> Iterator[Problem]:
-    """Yield a warning for each misspelt field.
-
-    Args:
-        cls: The type.
-        names: The fields that a node of it has.
-        node: Id of the node.
-    """
+    """Yield a warning for each misspelled name among the fields of the node with this ID."""
     for name in names:
         if meant := _meant(cls, name):
             yield Problem(

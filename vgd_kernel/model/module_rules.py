@@ -20,7 +20,7 @@ _PACKAGE = re.compile(r"(?:node:)?((?:@[^/]+/)?[^/@]*).*", re.DOTALL)
 
 @dataclass(frozen=True, slots=True)
 class ModuleRules:
-    """A service that says which modules function nodes may name."""
+    """The service that decides which modules function nodes may load."""
 
     allowed: Sequence[str] = ()
     denied: Sequence[str] = ()

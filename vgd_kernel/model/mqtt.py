@@ -1,4 +1,4 @@
-"""Protocols and nouns of MQTT, as MQTT nodes ask for them; versions 3.1, 3.1.1 and 5."""
+"""The MQTT client protocols, message types and topic filters, for MQTT 3.1, 3.1.1 and 5."""
 
 from __future__ import annotations
 
@@ -11,24 +11,24 @@ Version = Literal[3, 4, 5]
 """Protocol level: 3 is MQTT 3.1, 4 is 3.1.1."""
 
 Done = Callable[[BaseException | None], None]
-"""Told how the sending of a message ended."""
+"""Called with the error of an operation, or with None if it succeeded."""
 
 Handle = Callable[[Callable[[], None], Callable[[], None]], None]
-"""Calls the first, which queues messages, and the second when all that came of them is handled."""
+"""Calls the first function, which queues messages, and the second once they are handled."""
 
 
 @dataclass(frozen=True, slots=True)
 class MqttMessage:
-    """A message to publish, or one that came.
+    """An outgoing or incoming MQTT message.
 
     Attributes:
-        topic: Without wildcards.
+        topic: The topic, without wildcards.
         payload: Any bytes.
         qos: 0, 1 or 2.
-        retain: The broker keeps it, or had kept it.
-        properties: Of MQTT 5, named as in MQTT.js (``responseTopic``, ``userProperties``, …).
-        number: Of one that came with QoS 1 or 2: its packet id.
-        again: The broker says that it may have sent this one before.
+        retain: The retain flag.
+        properties: MQTT 5 properties, named as in MQTT.js (``responseTopic``, ``userProperties``).
+        number: The packet ID of an incoming message with QoS 1 or 2.
+        again: The DUP flag: the broker may have sent this message before.
     """
 
     topic: str
@@ -42,15 +42,15 @@ class MqttMessage:
 
 @dataclass(frozen=True, slots=True)
 class MqttSubscription:
-    """What to subscribe to.
+    """An MQTT subscription.
 
     Attributes:
-        topic: Filter, may hold wildcards.
-        qos: The highest wanted.
-        no_local: MQTT 5: not what this client publishes.
-        retain_as_published: MQTT 5: keep the flag as the publisher set it.
-        retain_handling: MQTT 5: 0 sends kept messages, 1 only to new subscriptions, 2 never.
-        identifier: MQTT 5: comes back with each message; 0: none.
+        topic: The topic filter, which may have wildcards.
+        qos: The maximum QoS.
+        no_local: MQTT 5: do not receive this client's own messages.
+        retain_as_published: MQTT 5: keep the retain flag as the publisher set it.
+        retain_handling: MQTT 5: send retained messages always (0), only if new (1) or never (2).
+        identifier: MQTT 5: returned with each message, or 0 for none.
     """
 
     topic: str
@@ -63,23 +63,23 @@ class MqttSubscription:
 
 @dataclass(frozen=True, slots=True)
 class MqttOptions:
-    """How to connect.
+    """The connection options of an MQTT client.
 
     Attributes:
-        host: Name or address.
-        port: TCP port.
-        url: ``ws://`` or ``wss://`` address instead of host and port; empty: TCP.
-        version: Protocol level.
-        client_id: Not empty.
-        user: Empty: none.
-        password: Empty: none.
-        keepalive_s: Longest silence; 0: no limit.
-        clean: Begin without what the broker kept of an earlier session.
-        will: Published by the broker when this client vanishes.
-        properties: MQTT 5, of the connection.
-        tls: None: no TLS.
-        server_name: Name that the certificate shall have; the host when empty.
-        reconnect_s: Wait before connecting again.
+        host: The host name or address.
+        port: The TCP port.
+        url: A ``ws://`` or ``wss://`` URL to use instead of the host and port.
+        version: The protocol level.
+        client_id: The client ID, which must not be empty.
+        user: The user name, if any.
+        password: The password, if any.
+        keepalive_s: The keepalive interval, or 0 to disable it.
+        clean: Start a clean session.
+        will: The message that the broker publishes if this client disappears.
+        properties: The MQTT 5 connection properties.
+        tls: The TLS context, or None for plain TCP.
+        server_name: The name expected in the certificate. Defaults to the host.
+        reconnect_s: The delay before reconnecting.
     """
 
     host: str = "localhost"
@@ -99,26 +99,26 @@ class MqttOptions:
 
 
 class MqttListener(Protocol):
-    """What a client tells."""
+    """Receives the events of an MQTT client."""
 
     def connecting(self) -> None:
-        """A further try to connect begins."""
+        """Another connection attempt has started."""
 
     def connected(self, properties: Mapping[str, Any]) -> None:
-        """The broker accepted; with its properties (MQTT 5)."""
+        """The broker accepted the connection, with these MQTT 5 properties."""
 
     def disconnected(self, reason: str) -> None:
         """The connection was lost."""
 
     def failed(self, reason: str) -> None:
-        """A try to connect failed."""
+        """A connection attempt failed."""
 
     def received(self, message: MqttMessage) -> None:
-        """A message came."""
+        """A message arrived."""
 
 
 class MqttClient(Protocol):
-    """A connection that is made again whenever it is lost.
+    """An MQTT connection that reconnects automatically.
 
     Attributes:
         is_resumed: The broker knew the session when it accepted the latest connection.
@@ -127,33 +127,31 @@ class MqttClient(Protocol):
     is_resumed: bool
 
     def publish(self, message: MqttMessage, done: Done) -> None:
-        """Send a message; QoS 1 and 2 wait for a broker that is away, QoS 0 is dropped then."""
+        """Publish a message. While disconnected, QoS 1 and 2 are queued and QoS 0 is dropped."""
 
     def on_room(self, call: Callable[[bool], None]) -> None:
-        """Call with False when more waits for the broker than should, with True later on.
+        """Set the callback that gets False when the outgoing queue is full, and True afterward.
 
-        Until the next call of this method; one who publishes on nevertheless loses nothing.
+        It replaces the previous callback. Publishing to a full queue loses nothing.
         """
 
     def subscribe(self, subscription: MqttSubscription, done: Done | None = None) -> None:
-        """Subscribe; does nothing while there is no connection.
+        """Subscribe. Does nothing while disconnected.
 
-        Args:
-            subscription: What to subscribe to.
-            done: Told whether the broker took it; a refusal goes to the log where nobody is told.
+        ``done`` gets the broker's result. Without it, a rejection is logged.
         """
 
     def unsubscribe(self, topic: str) -> None:
         """End a subscription; does nothing while there is no connection."""
 
     def read(self, *, on: bool) -> None:
-        """Read on, or leave what comes to the system, so that the broker feels it."""
+        """Resume or pause reading from the socket, to apply backpressure to the broker."""
 
     def read_answers(self) -> None:
         """Read the broker's acknowledgements on this connection even while messages wait."""
 
     async def close(self) -> None:
-        """Disconnect for good."""
+        """Disconnect permanently."""
 
 
 @runtime_checkable
@@ -161,11 +159,11 @@ class MqttConnector(Protocol):
     """Makes MQTT clients."""
 
     def acknowledging(self, handle: Handle) -> MqttConnector:
-        """Return one whose clients acknowledge what is handled, not what has come.
+        """Return a connector whose clients acknowledge messages only once they are handled.
 
         That applies to messages of QoS 1 and 2. In a persistent session, the broker redelivers
         what a process had not acknowledged when it ended.
         """
 
     def connect(self, options: MqttOptions, listener: MqttListener) -> MqttClient:
-        """Begin to connect."""
+        """Return a new client, which starts connecting."""

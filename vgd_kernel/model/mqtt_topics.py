@@ -15,7 +15,7 @@ def can_subscribe(topic: str) -> bool:
 
 
 def matcher(topic: str) -> Callable[[str], bool]:
-    """Return what tells whether a topic matches a filter.
+    """Return a function that tests whether a topic matches a filter.
 
     >>> matcher("a/+/c")("a/b/c"), matcher("a/#")("a"), matcher("$share/g/a/+")("a/b")
     (True, True, True)

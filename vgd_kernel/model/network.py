@@ -1,6 +1,6 @@
-"""Protocols and nouns of the network: what network nodes ask of the world.
+"""The protocols and data types of HTTP and WebSocket servers and clients, for nodes.
 
-Implemented in `vgd_kernel.services.network`, got by ``ctx.service(PROTOCOL)``.
+`vgd_kernel.services.network` implements them, and nodes get them from ``ctx.service(PROTOCOL)``.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from vgd_kernel.model.guard import NO_GUARD, Guard, guard_of
 from vgd_kernel.model.streamed_body import StreamedBody
 
 Body = bytes | StreamedBody
-"""Of an answer: whole, or written part by part."""
+"""A response body, either complete or streamed."""
 
 AsgiApp = Callable[[Any, Any, Any], Awaitable[None]]
 """An ASGI 3 application: scope, receive, send."""
@@ -25,15 +25,15 @@ AsgiApp = Callable[[Any, Any, Any], Awaitable[None]]
 
 @dataclass(frozen=True, slots=True)
 class NetworkTimes:
-    """Waits and bounds of network nodes; a service of its own, so that a platform can set them.
+    """The timeouts and limits of network nodes. It is a service, so that a platform can set them.
 
     Attributes:
-        socket_reconnect_s: Before a TCP client connects again.
-        mqtt_reconnect_s: Before an MQTT client connects again.
-        websocket_reconnect_s: Before a WebSocket client connects again.
-        socket_timeout_s: A TCP connection without traffic is closed after this; None: never.
-        http_request_timeout_s: Longest HTTP request, unless the message says otherwise.
-        tcp_message_queue_size: Messages that wait for a connection of a tcp request node.
+        socket_reconnect_s: The delay before a TCP client reconnects.
+        mqtt_reconnect_s: The delay before an MQTT client reconnects.
+        websocket_reconnect_s: The delay before a WebSocket client reconnects.
+        socket_timeout_s: The idle timeout of a TCP connection, or None for no timeout.
+        http_request_timeout_s: The HTTP request timeout, unless the message overrides it.
+        tcp_message_queue_size: The messages that a tcp request node queues while it connects.
     """
 
     socket_reconnect_s: float = 10.0
@@ -50,9 +50,9 @@ _FORBIDDEN = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 
 @lru_cache(maxsize=1024)
 def _header_problem(name: str, value: str) -> tuple[str, str]:
-    """Return Node.js' text and code for a header that cannot be written (RFC 9110, 5.1 and 5.5).
+    """Return Node.js's message and code for an invalid header (RFC 9110, 5.1 and 5.5).
 
-    Both are empty when it can. A line break would begin a header, or a body, of its own.
+    Both are empty for a valid header. A line break would inject another header or a body.
     """
     if not _TOKEN.fullmatch(name):
         return f'Header name must be a valid HTTP token ["{name}"]', "ERR_INVALID_HTTP_TOKEN"
@@ -62,19 +62,19 @@ def _header_problem(name: str, value: str) -> tuple[str, str]:
 
 
 class HttpRequest(dict[str, Any]):
-    """A request that came in, ``msg.req``; keys as in Express (``params``, ``query``, …)."""
+    """An incoming request, ``msg.req``, with the keys of Express (``params``, ``query``, …)."""
 
 
 class HttpResponse:
-    """A request that waits for its answer, ``msg.res``; shared by reference, answered once.
+    """A pending response, ``msg.res``. It is shared by reference and sent once.
 
     Attributes:
-        request: What came in.
-        is_answered: Whether it was answered.
-        stream: The body of an answer that is sent part by part; else None.
-        draft: What code has set of the answer so far; None when nothing.
-        warn: Logs in the name of the node that took the request.
-        count_status: Gets the status of an answer that is 300 or higher.
+        request: The request.
+        is_answered: Whether the response was sent.
+        stream: The body of a streamed response, or None.
+        draft: The parts of the response that code has set so far, or None.
+        warn: Logs a warning for the node that received the request.
+        count_status: Called with a status code of 300 or higher.
     """
 
     __slots__ = (
@@ -87,7 +87,7 @@ class HttpResponse:
         request: HttpRequest,
         deliver: Callable[[int, Sequence[tuple[str, str]], Body], bool],
     ) -> None:
-        """Take the request and what sends the answer; that tells whether it was the first."""
+        """``deliver`` sends the response, and returns False if one was already sent."""
         self.request = request
         self._deliver = deliver
         self.is_answered = False
@@ -97,10 +97,10 @@ class HttpResponse:
         self.count_status: Callable[[int], None] | None = None
 
     def answer(self, status: int, headers: Sequence[tuple[str, str]], body: Body) -> None:
-        """Send the answer, or its head when the body is a stream.
+        """Send the response, or only its headers if the body is a stream.
 
         Raises:
-            ThrownError: The request was answered before, or a header cannot be written.
+            ThrownError: A response was already sent, or a header is invalid.
         """
         for name, value in headers:
             problem, code = _header_problem(name, value)
@@ -121,7 +121,7 @@ class HttpResponse:
 
 
 def status_counts(status: int) -> dict[str, float]:
-    """Return what an answer adds to the totals of a node.
+    """Return the metric increments for a response status.
 
     >>> status_counts(404)
     {'status_4xx': 1}
@@ -131,17 +131,17 @@ def status_counts(status: int) -> dict[str, float]:
 
 @dataclass(frozen=True, slots=True)
 class HttpRoute:
-    """What an http in node listens to.
+    """The route of an http in node.
 
     Attributes:
-        method: In small letters.
-        url: Path as Express writes it: ``/a/:name``.
+        method: The method, in lowercase.
+        url: The path, in the syntax of Express: ``/a/:name``.
         handle: Called with each request.
-        warn: Called with what was wrong with a request that was refused.
-        upload: Read ``multipart/form-data``.
-        raw: Hand the body on as bytes.
+        warn: Called with the reason when a request is rejected.
+        upload: Parse ``multipart/form-data``.
+        raw: Pass the body as bytes.
         run: An object that identifies the node's run.
-        app: Serves the requests, unread, in place of ``handle``.
+        app: Serves the unread requests instead of ``handle``.
     """
 
     method: str
@@ -172,35 +172,35 @@ class HttpServer(Protocol):
     """The process's one HTTP server; it listens while it has a route."""
 
     def add_route(self, route: HttpRoute) -> Callable[[], None]:
-        """Serve a route; return what ends that.
+        """Serve a route, and return a function that removes it.
 
         Raises:
-            FlowError: The port cannot be listened on, or the URL is no pattern.
+            FlowError: The port is unavailable, or the URL is not a valid pattern.
         """
 
     def add_socket(
         self, path: str, handle: Callable[[MessageSocket], Awaitable[None]]
     ) -> Callable[[], None]:
-        """Accept WebSockets on a path, each handled until it closes; return what ends that.
+        """Accept WebSockets on a path, and return a function that removes the handler.
 
         Raises:
-            FlowError: The port cannot be listened on, or the path is taken.
+            FlowError: The port is unavailable, or the path is taken.
         """
 
     def add_app(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
-        """Hand an application all requests and WebSockets below a path; return what ends that.
+        """Mount an ASGI application at a prefix, and return a function that unmounts it.
 
-        It gets what no route or socket of a flow takes, and of several applications the one with
-        the longest prefix does. Its scope has the whole path, and the prefix as ``root_path``. It
-        gets no lifespan events, and limits the size of bodies itself.
+        It gets the requests and WebSockets that no route of a flow matches. Among several
+        applications, the longest prefix wins. Its scope has the full path, and the prefix as
+        ``root_path``. It gets no lifespan events, and must limit the size of bodies itself.
 
         Raises:
-            FlowError: The port cannot be listened on, or the prefix is taken.
+            FlowError: The port is unavailable, or the prefix is taken.
         """
 
     @property
     def port(self) -> int:
-        """Where it listens, 0 when it does not."""
+        """The port that it listens on, or 0."""
 
     @property
     def scheme(self) -> str:
@@ -208,29 +208,29 @@ class HttpServer(Protocol):
 
     @property
     def detour(self) -> str:
-        """A sentence that says why it is not on the usual port, and where it is; else empty."""
+        """A sentence that explains why it uses another port than usual, or an empty string."""
 
     @property
     def root(self) -> str:
-        """What stands before all its paths, such as ``/api``; empty when nothing does."""
+        """The prefix of all its paths, such as ``/api``. May be empty."""
 
 
 @dataclass(frozen=True, slots=True)
 class HttpCall:
-    """A request to make.
+    """An outgoing HTTP request.
 
     Attributes:
-        method: In capital letters.
-        url: Whole, with scheme.
-        headers: Name to value, names as they shall be written.
-        body: None: no body.
-        cookies: Header values ``name=value`` for the host of the URL.
-        timeout_s: For the whole call.
-        follow: Follow redirects, 21 at most.
-        proxy: URL of a proxy, with user and password; empty: none.
-        tls: None: the usual checks.
-        server_name: Name that the certificate shall have; that of the URL when empty.
-        most_bytes: A longer body is not read on, and is the error ``ETOOLARGE``; 0: any length.
+        method: The method, in uppercase.
+        url: The absolute URL.
+        headers: The headers. The case of their names is preserved.
+        body: The body, if any.
+        cookies: The cookies for the host of the URL.
+        timeout_s: The total timeout.
+        follow: Follow up to 21 redirects.
+        proxy: The URL of a proxy, including user and password, if any.
+        tls: The TLS context, or None for the default verification.
+        server_name: The name expected in the certificate. Defaults to the URL's host.
+        most_bytes: A longer response body fails with ``ETOOLARGE``. 0 means no limit.
     """
 
     method: str
@@ -248,16 +248,16 @@ class HttpCall:
 
 @dataclass(frozen=True, slots=True)
 class SocketCall:
-    """A WebSocket to open.
+    """The options of an outgoing WebSocket connection.
 
     Attributes:
-        url: ``ws://`` or ``wss://``.
-        headers: Name to value.
+        url: A ``ws://`` or ``wss://`` URL.
+        headers: The request headers.
         subprotocols: In order of preference.
-        heartbeat_s: Ping so often, and close what does not answer; 0: never.
-        proxy: URL of a proxy; empty: none.
-        tls: None: the usual checks.
-        server_name: Name that the certificate shall have; that of the URL when empty.
+        heartbeat_s: The ping interval, or 0 for none. A missed pong closes the connection.
+        proxy: The URL of a proxy, if any.
+        tls: The TLS context, or None for the default verification.
+        server_name: The name expected in the certificate. Defaults to the URL's host.
     """
 
     url: str
@@ -271,14 +271,14 @@ class SocketCall:
 
 @dataclass(frozen=True, slots=True)
 class HttpAnswer:
-    """What came back.
+    """The response to an outgoing request.
 
     Attributes:
-        status: Code.
-        headers: Names in small letters; ``set-cookie`` is a list.
-        body: As it came, not unpacked.
-        url: The last one asked.
-        redirects: ``location`` and ``cookies`` of each redirect.
+        status: The status code.
+        headers: The headers, with lowercase names. ``set-cookie`` is a list.
+        body: The raw body, not decompressed.
+        url: The final URL, after redirects.
+        redirects: The ``location`` and ``cookies`` of each redirect.
     """
 
     status: int
@@ -295,7 +295,7 @@ class HttpSession(Protocol):
         """Make a request.
 
         Raises:
-            RequestError: No answer; its code is the system's (``ECONNREFUSED``, ``ETIMEDOUT``).
+            RequestError: There was no response. Its code is, for example, ``ECONNREFUSED``.
         """
 
     async def open_socket(self, call: SocketCall) -> MessageSocket:
@@ -314,7 +314,7 @@ class HttpClient(Protocol):
     """Makes HTTP requests and opens WebSockets."""
 
     def session(self, guard: Guard = NO_GUARD) -> HttpSession:
-        """Return connections of one's own; close them in the end.
+        """Return a new session, which the caller must close.
 
         The guard is asked about every request, redirect and proxy.
         """

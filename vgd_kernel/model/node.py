@@ -1,10 +1,10 @@
-"""The node type: one frozen pydantic class per type, with its facts in ``spec``.
+"""`Node`, the base class of node types, with `NodeSpec` and the field declarations.
 
-The class is the palette entry, the form (JSON Schema), the validation, the defaults, the help
-panel (its docstring, Markdown) and the mapping to Node-RED's JSON. A node author writes:
+A node type is one frozen pydantic class. It provides the palette entry, the form (JSON Schema), the
+validation, the defaults, the help (its docstring, in Markdown) and the mapping to Node-RED's JSON:
 
     class Upper(Node):
-        '''Writes `payload` in capital letters.'''
+        '''Converts `payload` to uppercase.'''
 
         spec = NodeSpec(type="upper", category="function", color="#E2D96E", icon="font")
         prefix: str = text_field("", title="Prefix")
@@ -18,9 +18,9 @@ panel (its docstring, Markdown) and the mapping to Node-RED's JSON. A node autho
 
             return receive
 
-Config is frozen and holds only what the document holds; what must outlive a message lives in
-``ctx.state``; open things (sockets, tasks) live in the closure and are closed by
-``ctx.on_close``.
+The config holds only what the document holds. State that outlives a message belongs in
+``ctx.state``. Resources such as sockets and tasks live in the closure, and ``ctx.on_close`` closes
+them.
 """
 
 from __future__ import annotations
@@ -65,13 +65,13 @@ Role = Literal[
 """
 
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")
-"""How the module names of built-in types begin."""
+"""The module name prefixes of built-in types."""
 
 _WITHOUT_FILES = frozenset({"common", "function", "network", "parser", "sequence"})
 """Categories whose built-in nodes do not leave relative paths to libraries, unless they say so."""
 
 Receive = Callable[[Message], None] | Callable[[Message], Awaitable[None]]
-"""What handles one message; ``async def`` when it waits."""
+"""A message handler, which may be ``async``."""
 
 FindService = Callable[[type[Any]], Any]
 """Returns the service that implements a protocol."""
@@ -230,7 +230,7 @@ class Node(BaseModel):
     model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True, defer_build=True)
     spec: ClassVar[NodeSpec]
     absent: ClassVar[Mapping[str, Any]] = {}
-    """What Node-RED takes for a field that an entry does not have, where a new node differs."""
+    """The values that Node-RED assumes for missing fields, where a new node's differ."""
 
     merges_sent_properties: ClassVar[bool] = False
     is_repeatable: ClassVar[bool] = False  # a retry may run it again, although it reaches outside
@@ -261,7 +261,7 @@ class Node(BaseModel):
 
     @classmethod
     def _with_variables(cls, entry: Any, lookup: Callable[[str], Any]) -> Any:
-        """Return an entry with the variables that its fields name in their own syntax."""
+        """Return an entry with the variables substituted that its fields name."""
         return entry
 
     @classmethod

@@ -1,15 +1,15 @@
-"""How logs, errors and diffs refer to a node. Twin: ``labextension/src/model/nodeNames.ts``."""
+"""Display names of nodes in logs, errors and diffs, as in the browser's ``nodeNames.ts``."""
 
 from __future__ import annotations
 
 import re
 
 _GENERATED = re.compile(r"[0-9a-f]{8}|[0-9a-f]{5}\.[0-9a-f]{3}")
-"""Part of every id that an editor makes up: ``3f2a9c1e0b7d4a55``, or the older ``c4a2d1.9e3b``."""
+"""Matches part of every generated ID: ``3f2a9c1e0b7d4a55``, or the older ``c4a2d1.9e3b``."""
 
 
 def is_generated_id(id: str) -> bool:
-    """Return whether an id was made up by an editor, and so means nothing to a reader."""
+    """Return whether an editor generated an ID, so that it means nothing to a reader."""
     return _GENERATED.search(id) is not None
 
 

@@ -22,16 +22,20 @@ from vgd_kernel.model.node import Node
 
 
 class NodePackages:
-    """The node types that some packages define.
+    """The node types of some packages. A type's module is imported on first use.
+
+    A type's file is named after it (``http in``: ``http_in.py``), so its class is found without
+    importing the others. A type in another file is found by importing all modules. A module that
+    fails to import is skipped and does not affect the others.
 
     Attributes:
-        broken: Module to what is wrong with it, of those that were asked for so far.
+        broken: The error of each module that has been requested and failed.
     """
 
     _REMEDY = "Fix or uninstall the package, or install its dependencies."
 
     def __init__(self, packages: Iterable[str]) -> None:
-        """Take the names of the packages, in palette order; nothing is imported yet."""
+        """``packages`` are the package names, in palette order. Nothing is imported yet."""
         self.broken: dict[str, str] = {}
         self._packages = tuple(packages)
         self._asked: dict[str, type[Node] | None] = {}
@@ -63,7 +67,7 @@ class NodePackages:
 
     @cached_property
     def classes(self) -> Mapping[str, type[Node]]:
-        """Type name to class: the packages in order, in each by name of module."""
+        """The classes by type name, ordered by package and then by module name."""
         return self._by_type(self._modules)
 
     @cached_property
@@ -74,7 +78,7 @@ class NodePackages:
         return tuple(name for name in found if not name.endswith(".__main__"))
 
     def _below(self, package: str) -> Iterator[str]:
-        """Yield the modules of a package, but for one that says ``HAS_NODES = False``."""
+        """Yield the modules of a package, unless it sets ``HAS_NODES = False``."""
         module = self._import(package)
         path = getattr(module, "__path__", ()) if getattr(module, "HAS_NODES", True) else ()
         for each in pkgutil.iter_modules(path, f"{package}."):
@@ -120,7 +124,7 @@ def node_classes(module: ModuleType) -> Iterator[type[Node]]:
 
 
 def defined_twice(known: type[Node], other: type[Node]) -> PlatformError:
-    """Return the error of two classes with one type."""
+    """Return the error for two classes with the same type name."""
     return PlatformError(
         f'Node type "{known.spec.type}" is defined by both {known.__module__} and '
         f"{other.__module__}. Rename or uninstall one of them."

@@ -16,13 +16,13 @@ COLORS = {
     "purple": "#b39ddb",
     "grey": "#a5a5a5",
 }
-"""The colours that the canvas offers."""
+"""The note colors that the canvas offers."""
 
 LINE = 16
 PADDING = 12
 
 _WITH_TEXT = 240.0, 140.0
-"""Width and height of a note that nobody has sized, as on the canvas."""
+"""The default width and height of a note, as on the canvas."""
 
 _CHARACTER = 6.3
 """Mean width of a character of the text, in pixels."""
@@ -32,13 +32,13 @@ _MARKS = re.compile(r"^#+ +|\*\*|__|`|\[([^\]]*)\]\([^)]*\)", re.MULTILINE)
 
 @dataclass(frozen=True, slots=True)
 class Note:
-    """A comment as a sheet of paper.
+    """A comment node, drawn as a sticky note.
 
     Attributes:
         width: In pixels.
-        height: As it was given, or more: a picture cannot be scrolled.
-        color: Of the frame; the paper is paler.
-        lines: The text without Markdown's marks, in lines that fit.
+        height: The stored height, or more if the text needs it, because an image cannot scroll.
+        color: The border color. The background is paler.
+        lines: The wrapped text, without Markdown syntax.
     """
 
     width: float

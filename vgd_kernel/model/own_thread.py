@@ -13,27 +13,25 @@ from typing import Generic, TypeVar
 Held = TypeVar("Held")
 
 _LEFT: dict[int, list[object]] = {}
-"""What could not be let go of, by the thread that may; a new thread would reuse ``ident``."""
+"""Objects waiting to be freed, by native thread ID. A new thread would reuse ``ident``."""
 
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_LEFT))  # or the main thread would free it at exit
 
 
 class OwnThread(Generic[Held]):
-    """Holds an object of this thread.
+    """Holds an object that only the thread that created it may free.
 
-    Attributes:
-        held: The object.
+    The garbage collector can run in any thread. If another thread collects this wrapper, the object
+    stays alive until its own thread creates the next wrapper.
     """
 
     __slots__ = ("_thread", "held")
 
     def __init__(self, held: Held) -> None:
-        """Take an object, and let go of those that others found."""
         self.held = held
         self._thread = get_native_id()
         _LEFT.pop(self._thread, None)
 
     def __del__(self) -> None:
-        """Leave the object to its thread."""
         if get_native_id() != self._thread:
             _LEFT.setdefault(self._thread, []).append(self.held)

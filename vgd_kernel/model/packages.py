@@ -1,7 +1,7 @@
-"""Which Node-RED package has a node type that is not installed here: well-known ones only.
+"""The npm packages of well-known Node-RED community node types, for installation advice.
 
-A type that is not in the table may be in any package. The browser's twin is
-``labextension/src/model/packages.ts``; a test holds the two together.
+A type that is not listed may be in any package. A test keeps this table equal to
+``labextension/src/model/packages.ts``.
 """
 
 from __future__ import annotations
@@ -290,5 +290,5 @@ _BY_TYPE = {type: name for name, types in PACKAGES.items() for type in types}
 
 
 def package_of(type: str) -> str:
-    """Return the package that is known to have a node type, an empty text when none is."""
+    """Return the npm package that provides a node type, or an empty string if unknown."""
     return _BY_TYPE.get(type, "")

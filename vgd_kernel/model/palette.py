@@ -1,4 +1,4 @@
-"""The catalogue as data: what the canvas, the server and the docs know of node types."""
+"""Describes node types as JSON for the canvas's palette, the server and the docs."""
 
 from __future__ import annotations
 

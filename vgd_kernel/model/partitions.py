@@ -1,13 +1,12 @@
-"""Cuts a flow into partitions that run on workers of their own, joined by crossings.
+"""Splits a flow into partitions that run on separate workers, joined by crossings.
 
-A partition is a whole flow document. A wire that leads into another partition becomes a crossing:
-in the partition of its source stands an entry of the hidden type ``wire out``, wired to the same
-port, whose id is that of the crossing. Node-RED's semantics hold across, with one exception:
-each partition has flow and global contexts of its own (``vgd check`` says where that matters).
+A partition is a complete flow document. A wire or link into another partition becomes a crossing:
+the source's partition gets a hidden ``wire out`` node with the crossing's ID, wired to the same
+port. Node-RED's semantics hold across partitions, except that each has its own flow and global
+context. ``vgd check`` reports where that matters.
 
-`homes` says which nodes stand in which partition. Tabs, groups, subflows and
-config nodes are copied to where they are needed; what does not run (comments, disabled nodes) is
-left out. Links cross as wires do.
+`partition_map` assigns the nodes. Tabs, groups, subflows and config nodes are copied to where they
+are needed. Comments and disabled nodes are omitted.
 """
 
 from __future__ import annotations
@@ -38,12 +37,12 @@ WIRE_OUT = "wire out"
 
 @dataclass(frozen=True, slots=True)
 class Partition:
-    """A part of a flow that runs on one worker (or several, with replicas).
+    """A part of a flow that runs on one worker, or on several as replicas.
 
     Attributes:
-        name: Readable, unique in the flow, and the same as long as its placement says the same.
-        placement: What counts for it; ``near`` and ``apart`` name partitions here.
-        entries: Its flow; entries that are as they were are the same objects.
+        name: A readable, unique name, which changes only if the placement does.
+        placement: Its effective placement. ``near`` and ``apart`` name partitions here.
+        entries: Its flow. Unchanged entries are shared with the original document.
     """
 
     name: str
@@ -56,15 +55,14 @@ class Crossing:
     """All wires from one output port into one other partition.
 
     Attributes:
-        id: Id of the ``wire out`` entry, unique in the flow.
-        source: Id of the node that the wires come from.
+        id: The ID of the ``wire out`` entry, unique in the flow.
+        source: The ID of the sending node.
         port: Its output port.
-        origin: Name of the partition of the source.
-        to: Name of the partition of the targets.
-        targets: Ids of the nodes that get each message, in order.
+        origin: The name of the source's partition.
+        to: The name of the targets' partition.
+        targets: The IDs of the nodes that get each message, in order.
         looped: Messages that cross here may come back to the origin.
-        to_all: Each copy of the other partition gets every message, as only one of them has the
-            connection that it answers.
+        to_all: Every replica gets each message, because only one has the connection to reply on.
     """
 
     id: str
@@ -79,26 +77,21 @@ class Crossing:
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """A flow in parts.
-
-    Attributes:
-        partitions: At least one.
-        crossings: What joins them.
-    """
+    """A partitioned flow: one or more partitions, and the crossings between them."""
 
     partitions: tuple[Partition, ...]
     crossings: tuple[Crossing, ...]
 
 
 def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
-    """Return the partitions of a flow and what joins them.
+    """Split a flow into partitions and crossings.
 
     Args:
-        entries: Of a whole flow document.
-        outermost: Placement of the deployment, around those that the flow names.
+        entries: The entries of the entire flow.
+        outermost: The deployment's placement, which encloses those in the flow.
 
     Raises:
-        NodeConfigError: A placement is wrong.
+        NodeConfigError: A placement is invalid.
     """
     listed = with_ends_marked(entries)
     if all(placement_of(entry) is None for entry in listed):
@@ -130,7 +123,7 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
 
 
 def check_copies(entries: Iterable[Entry], replicas: int) -> None:
-    """Refuse several copies of a partition that has a chat.
+    """Reject multiple replicas of a partition that has a chat.
 
     Raises:
         NodeConfigError: Names each *chat in* node.
@@ -150,7 +143,7 @@ def check_copies(entries: Iterable[Entry], replicas: int) -> None:
 
 
 def check_groups(whole: Cut) -> None:
-    """Refuse what cannot work in the parts that run on each device of a group.
+    """Reject what cannot work in partitions that run on each device of a group.
 
     Raises:
         FlowError: Says what to change.
@@ -190,10 +183,10 @@ def _group_problem(part: Partition, whole: Cut) -> str:
 
 
 class _Wires:
-    """Leads the wires of nodes that leave their partition into crossings.
+    """Replaces the wires that leave a partition with crossings.
 
     Attributes:
-        crossings: Found so far; whether they are looped is not known yet.
+        crossings: The crossings so far, without ``looped``.
     """
 
     def __init__(self, document: FlowDocument, homes: Homes) -> None:
@@ -202,7 +195,7 @@ class _Wires:
         self._homes = homes
 
     def of(self, entry: Entry, name: str) -> Entry:
-        """Return an entry as it stands in a partition; the same object when nothing is other."""
+        """Return an entry rewired for a partition, or the same object if nothing changes."""
         if entry["type"] == "link out" and entry.get("mode", "link") == "link":
             targets = [target for _, target in self._homes.steps[entry["id"]]]
             return {**entry, "links": self._lead(entry, 0, targets, name)}
@@ -219,7 +212,7 @@ class _Wires:
         away: dict[str, Crossing] = {}
         for target in targets:
             if target not in self._document:
-                ends[target] = None  # the engine tells of it
+                ends[target] = None  # the engine reports it
                 continue
             to_all = is_answering(self._document.entry(target))
             for to in self._homes.of(target):
@@ -236,12 +229,12 @@ class _Wires:
 
 
 def needed(document: FlowDocument, nodes: Mapping[str, Entry], *, everything: bool) -> set[str]:
-    """Return the ids of nodes with all that they need: configs, subflows, tabs and groups.
+    """Return the IDs of nodes and their dependencies: configs, subflows, tabs and groups.
 
     Args:
         document: The flow.
-        nodes: Those of a partition.
-        everything: Take config nodes that nobody names as well.
+        nodes: The nodes of a partition.
+        everything: Also include unreferenced config nodes.
     """
     inner: dict[str, list[str]] = {}
     for entry in document:
@@ -276,7 +269,7 @@ def _is_config(entry: Mapping[str, Any]) -> bool:
 
 
 def _names(value: Any, document: FlowDocument) -> Iterator[str]:
-    """Yield all texts in an entry that are ids of the document; wires aside."""
+    """Yield the IDs that an entry refers to, excluding wires."""
     if isinstance(value, str):
         if value in document:
             yield value
@@ -290,7 +283,7 @@ def _names(value: Any, document: FlowDocument) -> Iterator[str]:
 
 
 def _partition_of(id: str, document: FlowDocument, homes: Homes) -> str:
-    """Return the partition that a node, group or tab stands in; empty when nothing of it runs."""
+    """Return the partition of a node, group or tab, or an empty string if none of it runs."""
     if homes.of(id):
         return homes.of(id)[0]
     if homes.name_of(id) in homes.placements:
@@ -310,7 +303,7 @@ def _resolved(placement: Placement, near: Mapping[str, str], name: str) -> Place
 
 
 def _with_loops(crossings: list[Crossing]) -> Iterator[Crossing]:
-    """Yield the crossings, those of them marked by which messages may come back."""
+    """Yield the crossings, with ``looped`` set on those that are part of a cycle."""
     onward: dict[str, set[str]] = {}
     for crossing in crossings:
         onward.setdefault(crossing.origin, set()).add(crossing.to)

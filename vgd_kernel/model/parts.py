@@ -1,4 +1,4 @@
-"""Parts of a flow that run by themselves: one node, all from a node on, all up to a node."""
+"""Partial runs: the flow for running one node, everything after it, or everything up to it."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ from vgd_kernel.model.pins import pins_of
 from vgd_kernel.model.wiring import links_of, wires_of
 
 Part = Literal["this", "from", "to"]
-"""The node alone; it and all that it leads to; it and all that leads to it."""
+"""The node alone, with its downstream nodes, or with its upstream nodes."""
 
 SINK = "vgd-sink"
 """Id of the junction at the end of a part."""
 
 
 def part_of(document: FlowDocument, node: str, part: Part) -> FlowDocument:
-    """Return a copy of a flow in which only a part runs; all other nodes are disabled.
+    """Return a copy of a flow in which all nodes outside a part are disabled.
 
-    Config nodes stay. On the way back from a node, one with pinned messages is an end: what leads
-    to it need not run. Where the part ends with the node, its outputs lead to a junction (`SINK`)
-    that leads nowhere, so that what it sends can be seen.
+    Config nodes stay enabled. The upstream search stops at pinned nodes, whose inputs need not run.
+    If the part ends at the node, its outputs are wired to a junction (`SINK`), so that its messages
+    can be inspected.
     """
     wanted = nodes_of(document, node, part)
     entries = [
@@ -55,7 +55,7 @@ def nodes_of(document: FlowDocument, node: str, part: Part) -> set[str]:
 
 
 def starts_of(document: FlowDocument, nodes: Iterable[str]) -> list[str]:
-    """Return which nodes of a part are pressed to start it: injects, and pinned nodes."""
+    """Return the nodes whose buttons start a part: inject nodes and pinned nodes."""
     found = []
     for id in nodes:
         entry: Mapping[str, Any] = document.entry(id)

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from vgd_kernel.model.errors import ThrownError
 
 ADVICE = 'expected a path such as payload.items[0]["a name"]. Fix the path.'
-"""What an author should write in place of a path that is wrong."""
+"""The advice for an invalid path."""
 
 _AFTER_DOT = re.compile(r"[a-zA-Z0-9$_]")
 _AFTER_BRACKET = re.compile(r"[\"'0-9]")
@@ -23,18 +23,18 @@ _NESTED = re.compile(r"msg[.\[]")
 
 @dataclass(frozen=True, slots=True)
 class Reference:
-    """A key that stands in the message: ``[msg.topic]``.
+    """A key that is read from the message: ``[msg.topic]``.
 
     Attributes:
-        keys: Path into the message; its value is the key.
-        position: Where it starts in the text of the path, for the texts of errors.
+        keys: The path to the key in the message.
+        position: Its offset in the path, for error messages.
     """
 
     keys: tuple[str | int | Reference, ...]
     position: int
 
     def error(self) -> ThrownError:
-        """Return the error of a key that the message does not have."""
+        """Return the error for a key that the message does not have."""
         return _error(f"Invalid expression started at position {self.position}", prefix="")
 
 
@@ -58,7 +58,11 @@ def _array_expression(position: int) -> ThrownError:
 
 
 class _Parser:
-    """Reads one path, character by character; ``start`` is where the unread key begins."""
+    """Parses a path like Node-RED's ``normalisePropertyExpression``, with its error messages.
+
+    That is more lenient than Node-RED's editor: ``a[0]b`` is ``a``, ``0``, ``b``. Flows see the
+    messages in ``msg.error.message``. ``start`` is the offset of the current key.
+    """
 
     def __init__(self, text: str) -> None:
         self.text = text

@@ -1,12 +1,11 @@
-"""Property paths, Node-RED's way to name a value inside a message: ``a.b[0]["c d"]``.
+"""Parses, reads and writes Node-RED's property paths, such as ``a.b[0]["c d"]``.
 
-A path is a name followed by ``.name``, ``[0]``, ``["name"]`` or ``[msg.other.path]``; the last
-takes its key from the message at the moment of use. Parsed paths are tuples of keys: texts,
-numbers, and references (for ``[msg.…]``). Parse once, at start; then `getter` and `setter` give
-closures without a parser in them.
+A path is a name followed by ``.name``, ``[0]``, ``["name"]`` or ``[msg.other.path]``, which reads
+its key from the message on each use. A parsed path is a tuple of strings, integers and references.
+`getter` and `setter` parse once and return closures for the hot path.
 
-Values are read as JavaScript reads them: lists and texts have a ``length`` and take indices, a
-dict takes a number as its text. What is not there is ``UNDEFINED``. Source: Node-RED,
+Reading follows JavaScript: lists and strings have a ``length`` and accept indices, and a dict
+converts an integer key to a string. A missing value is ``UNDEFINED``. Source: Node-RED,
 ``getObjectProperty`` and ``setObjectProperty``.
 """
 
@@ -90,7 +89,7 @@ def _is_index(key: Any) -> bool:
 
 
 def resolve(root: Any, key: Key) -> str | int:
-    """Return the key that a step stands for; of a reference, what the message has there.
+    """Return a path's key, reading it from the message if it is a reference.
 
     Raises:
         ThrownError: The message has no such property.
@@ -137,18 +136,18 @@ def _keys(obj: Any, path: str | Path) -> list[str | int]:
 
 
 def set(obj: Any, path: str | Path, value: Any) -> bool:
-    """Set the value at a path; missing parents are made, lists before a number.
+    """Set the value at a path. Missing parents are created, as lists if the next key is a number.
 
     Args:
         obj: The root, usually a message.
-        path: Text or parsed path.
-        value: What to put there; UNDEFINED deletes it.
+        path: A string or a parsed path.
+        value: The new value. UNDEFINED deletes the property.
 
     Returns:
-        False when a parent is there but cannot hold properties (a text, a number, null).
+        False if a parent exists but cannot have properties (a string, a number, null).
 
     Raises:
-        ThrownError: Bad text or an undefined ``[msg.…]`` key.
+        ThrownError: The path is invalid, or a ``[msg.…]`` key is undefined.
     """
     if value is UNDEFINED:
         return delete(obj, path)
@@ -170,24 +169,24 @@ def set(obj: Any, path: str | Path, value: Any) -> bool:
 
 
 def _with_byte(data: bytes, index: int, value: Any) -> bytes:
-    """Return a buffer with another byte; beyond its end nothing is set."""
+    """Return a buffer with one byte replaced. An index past the end is ignored."""
     number = to_number(value)
     byte = int(number) & 255 if isfinite(number) else 0
     return data[:index] + bytes((byte,)) + data[index + 1 :] if index < len(data) else data
 
 
 def _own(value: Any, key: str | int) -> Any:
-    """Return ``value[key]`` where an object has it itself, as a list has its length."""
+    """Return an own property of an object, such as the length of a list."""
     return read(value, key) if not isinstance(value, str) else UNDEFINED
 
 
 def holds_properties(value: Any) -> bool:
-    """Tell whether JavaScript takes a value for an object, which may have any property."""
+    """Return whether a value is a JavaScript object, which can have any property."""
     return value is not None and not isinstance(value, (bool, int, float, str))
 
 
 def _write(obj: Any, key: str | int, value: Any) -> None:
-    """Set ``obj[key]``; what only an object of JavaScript can hold is set in vain."""
+    """Set ``obj[key]``. Keys that only a JavaScript object could hold are ignored."""
     if isinstance(obj, MutableMapping):
         obj[str(key) if type(key) is int else key] = value
     elif isinstance(obj, list) and _is_index(key):
@@ -198,7 +197,7 @@ def _write(obj: Any, key: str | int, value: Any) -> None:
 
 
 def delete(obj: Any, path: str | Path) -> bool:
-    """Delete the value at a path; an item of a list is taken out, the rest moves up.
+    """Delete the value at a path. Deleting a list item shifts the following ones.
 
     Returns:
         False when a parent is not there.
@@ -247,7 +246,7 @@ def getter(path: str | Path, *, strict: bool = False) -> Callable[[Any], Any]:
 
 @lru_cache(4096)
 def _named(name: str) -> Callable[[Any], Any]:
-    """Return what reads a property of the message itself; all that read the same one share it."""
+    """Return the getter of a top-level property, which all callers share."""
     return lambda msg: msg.get(name, UNDEFINED)
 
 

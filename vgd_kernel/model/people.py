@@ -1,22 +1,22 @@
-"""Waiting for a person: questions that stay open for days, through restarts and moves.
+"""Human-in-the-loop questions, which can stay pending for days, across restarts and moves.
 
-Nothing runs while a question is open. The node hands over the message and what it needs to go on,
-and returns; whoever has the flow when the answer comes gets both back::
+Nothing runs while a question is pending. The node passes the message and the data that it needs to
+continue, and returns. The process that runs the flow when the answer arrives gets both back::
 
     def start(self, ctx):
-        async def go_on(question, answer):
+        async def on_answer(question, answer):
             ctx.send({**question.msg, "answer": answer})
 
-        people = ctx.people(go_on)
+        people = ctx.people(on_answer)
 
         async def receive(msg):
             await people.ask(msg, "Publish this?", choices=("yes", "no"), details=msg["payload"])
 
         return receive
 
-Open questions lie in the node's state, so they are kept where that is: in a deployment, and in a
-run that was given a ``state`` file. An answer is kept before ``go_on`` is called and dropped when
-that returns; a process that dies in between calls it again.
+Pending questions are part of the node's state, so they persist in a deployment and in a run with a
+``state`` file. An answer is stored before the callback is called and deleted when it returns. If
+the process dies in between, the callback is called again.
 """
 
 from __future__ import annotations
@@ -31,23 +31,22 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.schema_validator import Validator
 
 LASTING = "lasting:"
-"""Keys of ``ctx.state`` that begin so outlive edits and redeployments; they go with the node."""
+"""Keys of ``ctx.state`` with this prefix survive edits and redeployments, until the node goes."""
 
 QUESTION = "question"
-"""Kind of the piece by which those who follow a message hear of a question about it."""
+"""The kind of chunk that notifies the followers of a message of a question about it."""
 
 MOST_OPEN = 10_000
-"""Open questions of one node; no person answers more, so a flow that asks more has run away."""
+"""The limit of pending questions per node. A flow that asks more is out of control."""
 
 MOST_ANSWER_CHARS = 100_000
-"""Of an answer as JSON: people type less, and it is kept with the state."""
+"""The maximum length of an answer as JSON, which is stored with the state."""
 
 
 class UnknownQuestionError(FlowError):
     """No open question has this id."""
 
     def __init__(self, id: object) -> None:
-        """Name the id."""
         super().__init__(
             f"No pending question has the ID {id!r:.80}. It may already have been answered; list "
             "the pending questions again."
@@ -56,20 +55,20 @@ class UnknownQuestionError(FlowError):
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """What a person is asked, and what waits for the answer.
+    """A question for a person, with the message that waits for the answer.
 
     Attributes:
-        id: Names it in answers.
-        node: Id of the node that asks.
+        id: The ID that answers refer to.
+        node: The ID of the node that asks.
         text: The question.
-        choices: The possible answers; empty: any text or JSON value.
+        choices: The possible answers. If empty, any string or JSON value is accepted.
         details: JSON data that is shown with it, such as a draft or the arguments of a tool.
         asked_s: When it was asked, in epoch seconds.
-        thread: The thread of a graph that waits for it; empty outside of graphs.
-        graph: Id of the node of that graph.
-        msg: The message that waits. After a restart it has only what is plain data.
-        held: Plain data that the node needs to go on; people never see it.
-        schema: JSON Schema of the answers that are accepted besides the choices.
+        thread: The graph thread that waits for it, or empty outside of graphs.
+        graph: The ID of that graph's node.
+        msg: The waiting message. After a restart, it contains only plain data.
+        held: Plain data that the node needs to continue. Users never see it.
+        schema: The JSON Schema of the answers that are accepted besides the choices.
     """
 
     id: str
@@ -85,7 +84,7 @@ class Question:
     schema: dict[str, Any] | None = None
 
     def to_json(self) -> dict[str, Any]:
-        """Return what people see of it, with the ``msgid`` and ``session`` of its message."""
+        """Return the public fields, with the ``msgid`` and ``session`` of its message."""
         session = self.msg.get("session")
         return {
             "id": self.id,
@@ -101,12 +100,12 @@ class Question:
         }
 
     def accept(self, answer: Any) -> Any:
-        """Return an answer as the node gets it: a choice is spelt as it was offered.
+        """Validate an answer, and normalize a choice to the spelling that was offered.
 
-        Letter case and spaces around a choice do not count; True and False are yes and no.
+        Case and surrounding whitespace are ignored, and True and False mean yes and no.
 
         Raises:
-            FlowError: It is none of the choices, no JSON data, or too long.
+            FlowError: The answer is not one of the choices, is not JSON data, or is too long.
         """
         if self.schema is not None and (isinstance(answer, dict) or not self.choices):
             if mismatch := Validator(self.schema).mismatch(answer):
@@ -132,11 +131,11 @@ class Question:
 
 
 GoOn = Callable[[Question, Any], Awaitable[None]]
-"""Takes a question and its answer, and sends what comes of it; what it raises can be caught."""
+"""Handles the answer to a question and sends the result. Catch nodes get its exceptions."""
 
 
 class People(Protocol):
-    """The open questions of one node; made by ``ctx.people``."""
+    """The pending questions of one node, returned by ``ctx.people``."""
 
     async def ask(
         self,
@@ -147,12 +146,12 @@ class People(Protocol):
         details: Any = None,
         held: Any = None,
     ) -> None:
-        """Open a question, and return when it is kept; see `Question` for the arguments.
+        """Ask a question, and return once it is stored. See `Question` for the arguments.
 
-        In a step of a graph the question goes into the checkpoint, and interrupts the thread.
+        In a graph step, the question is stored in the checkpoint and interrupts the thread.
 
         Raises:
-            FlowError: `MOST_OPEN` are open, or ``held`` is no plain data.
+            FlowError: `MAX_OPEN` questions are pending, or ``held`` is not plain data.
         """
 
     async def put(self, question: Question) -> None:

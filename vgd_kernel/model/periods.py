@@ -1,7 +1,7 @@
-"""Spans of time in words: ``yesterday``, ``last week``, ``3 days``, ``2026-12``. Pure.
+"""Parses time ranges such as ``yesterday``, ``last week``, ``3 days`` and ``2026-12``.
 
-``last week`` is the calendar's, Monday to Sunday; ``7 days`` and ``past week`` end now. Words mean
-wall-clock times, so they are read without a zone, and `bounds` takes them as this machine's.
+``last week`` is the calendar week from Monday to Sunday, while ``7 days`` and ``past week`` end
+now. Phrases are parsed as naive wall-clock times, which `bounds` interprets in the local zone.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _SHORT = {"min": "minute", "h": "hour", "d": "day", "w": "week", "y": "year"}
 _UNIT = f"({'|'.join((*_UNITS, *_SHORT))})s?"
 
 Period = tuple[datetime, datetime]
-"""Its first moment, and the first one after it."""
+"""The start (inclusive) and the end (exclusive)."""
 
 
 def period(words: str, now: datetime) -> Period:
@@ -51,16 +51,16 @@ def period(words: str, now: datetime) -> Period:
 def bounds(
     now_s: float, *, since: str = "", until: str = "", during: str = ""
 ) -> tuple[float, float]:
-    """Return begin and end in seconds since the epoch; infinite where nothing is said.
+    """Return the start and end in epoch seconds, which are infinite if unspecified.
 
     Args:
-        now_s: The present.
-        since: From the begin of this period on. Seconds since the epoch will do for all three.
-        until: Up to the end of this period; to its begin, if it is counted back from now.
-        during: Within this period.
+        now_s: The current time.
+        since: Start with this period. All three arguments also accept epoch seconds.
+        until: End with this period, or at its start if it is counted back from now.
+        during: Stay within this period.
 
     Raises:
-        FlowError: The words mean no time, or the end lies before the begin.
+        FlowError: A phrase is invalid, or the end is before the start.
     """
     now = datetime.fromtimestamp(now_s)  # noqa: DTZ006 - the wall clock is meant
 
@@ -125,7 +125,7 @@ def _unit(text: str) -> str:
 
 
 def _whole(unit: str, now: datetime, *, back: int) -> Period:
-    """Return the day, week or other unit of the calendar that lies so many before the present."""
+    """Return the calendar day, week or other unit that is ``back`` units before the current one."""
     first = now.replace(second=0, microsecond=0)
     if unit != "minute":
         first = first.replace(minute=0, hour=now.hour if unit == "hour" else 0)

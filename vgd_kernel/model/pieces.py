@@ -1,14 +1,14 @@
-"""Streams: an answer that is sent in pieces, as they come.
+"""Streamed answers, which are sent in chunks (*pieces* in the API) as they are produced.
 
-Each piece is a message of its own, with the ``_msgid`` and the other properties of the message that
-is answered, and with ``msg.piece``::
+Each chunk is a separate message with the ``_msgid`` and other properties of the input message, and
+with ``msg.piece``::
 
     {"id": "9f…", "index": 0, "kind": "text"}
 
-``id`` is the same for all pieces of one answer and ``index`` counts them. A stream always ends with
-one message of the kind ``end``, whose payload is the whole answer, or ``error``, whose payload says
-why there is none. Between them, ``text`` is the next part of a text; nodes may send other kinds
-(``tool``, ``source``), which readers that do not know them skip.
+``id`` identifies the stream and ``index`` counts its chunks. A stream always ends with one message
+of the kind ``end``, whose payload is the complete answer, or ``error``, whose payload is the
+reason. Before that, ``text`` chunks carry the next part of the text. Nodes may send other kinds
+(``tool``, ``source``), and readers skip those that they do not know.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ TEXT, END, ERROR = "text", "end", "error"
 
 
 class Piece(NamedTuple):
-    """Where a message stands in its stream; see the module."""
+    """The position and kind of a chunk in its stream."""
 
     id: str
     number: int
@@ -36,7 +36,7 @@ class Piece(NamedTuple):
 
 
 def piece_of(msg: Message) -> Piece | None:
-    """Return which piece a message is; None for any other, whatever it calls ``piece``."""
+    """Return a message's chunk marker, or None if ``msg.piece`` is missing or unrelated."""
     mark = msg.get("piece")
     if mark.__class__ is not dict or len(mark) != 3:
         return None
@@ -51,13 +51,13 @@ Follower = Callable[[Piece, Any], None]
 
 
 class Pieces:
-    """Writes one stream; made by ``ctx.pieces``.
+    """Writes one stream. Returned by ``ctx.pieces``.
 
-    As a context manager it ends the stream with an ``error`` when the block is left before `end`,
-    by an exception or by cancellation, so that no reader waits for ever.
+    As a context manager, it ends the stream with an ``error`` if an exception or cancellation
+    leaves the block before `end`, so that no reader waits forever.
 
     Attributes:
-        on_end: Set by the engine; gets the message that holds the whole answer.
+        on_end: Set by the engine. Called with the message that holds the complete answer.
     """
 
     def __init__(
@@ -67,7 +67,6 @@ class Pieces:
         send: Callable[[Message], None] | None,
         followers: Callable[[], tuple[Follower, ...]],
     ) -> None:
-        """Take the id, the message that is answered, the port (if any) and who listens."""
         self._id = id
         self._msg = msg
         self._send = send
@@ -78,24 +77,24 @@ class Pieces:
 
     @property
     def is_heard(self) -> bool:
-        """Whether anybody gets the pieces; if not, a node may fetch its answer whole."""
+        """Whether the chunks have a receiver. If not, a node need not stream its answer."""
         return self._send is not None or bool(self._followers())
 
     def add(self, payload: Any, kind: str = TEXT) -> None:
-        """Send the next piece."""
+        """Send the next chunk."""
         mark = self._next(payload, kind)
         if self._send is not None:
             self._send(clone({**self._msg, "payload": payload, "piece": mark}))
 
     def pass_on(self, payload: Any, kind: str) -> None:
-        """Send by the wire alone what the followers have heard from elsewhere."""
+        """Send a chunk on the wire only, because the followers have already received it."""
         if self._send is not None:
             mark = {"id": self._id, "index": self._count, "kind": kind}
             self._count += 1
             self._send(clone({**self._msg, "payload": payload, "piece": mark}))
 
     def end(self, msg: Message) -> Message:
-        """End the stream with the message that holds the whole answer; the node then sends it."""
+        """End the stream with the message that holds the complete answer. The node sends it."""
         mark = self._next(msg.get("payload"), END)
         if self.on_end is not None:
             self.on_end(msg)
@@ -113,7 +112,6 @@ class Pieces:
         return {"id": piece.id, "index": piece.number, "kind": kind}
 
     def __enter__(self) -> Self:
-        """Return itself."""
         return self
 
     def __exit__(
@@ -122,7 +120,7 @@ class Pieces:
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        """End a stream that is still open; the wire hears of it only when it has had pieces."""
+        """End an open stream with an error, which the wire gets only if it got a chunk."""
         if not self._has_ended:
             if not self._count:
                 self._send = None  # the catch nodes answer, as for any other message

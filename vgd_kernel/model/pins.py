@@ -42,10 +42,10 @@ MAX_STORED_BYTES = 5_000_000
 Jupyter limits to 10 MiB."""
 
 _START_DELAY_S = 0.1
-"""The same as for inject and read table: whoever started the flow can listen by then."""
+"""The same delay as for inject and read table, so that the caller can subscribe first."""
 
 _KEPT = ("id", "z", "g", "d", "name", "x", "y", "wires")
-"""Keys of an entry that its stand-in takes over."""
+"""The keys of an entry that its stand-in inherits."""
 
 
 @dataclass(frozen=True, slots=True)

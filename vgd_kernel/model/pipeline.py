@@ -1,7 +1,7 @@
-"""Handlers that pass messages on to another process, many at a time.
+"""The base class of handlers that send messages to another process in batches.
 
-A task for each message would cost more than the crossing. So the engine hands such a handler its
-messages one by one with a ticket, and keeps one task for all that came in one turn of the loop.
+A task per message would cost more than the transfer. So the engine submits each message with a
+ticket, and uses one task for all messages of one event loop iteration.
 """
 
 from __future__ import annotations
@@ -13,28 +13,28 @@ from vgd_kernel.model.message import Message
 
 
 class Ticket(Protocol):
-    """Hears what becomes of messages."""
+    """Receives the outcomes of submitted messages."""
 
     def resume(self, msg: Message) -> None:
-        """Take note that what the node does next comes of this message."""
+        """Attribute the node's next actions to this message."""
 
     def finish(self, msg: Message, outcome: Any) -> None:
-        """Take the end of a message; the outcome is an exception when it failed."""
+        """Record the outcome of a message, which is an exception if it failed."""
 
 
 class Pipeline:
-    """Base of such handlers."""
+    """A handler that batches messages for another process."""
 
     def submit(self, msg: Message, ticket: Ticket) -> None:
-        """Take a message; the ticket is finished once for it."""
+        """Add a message to the batch. The ticket is finished exactly once for it."""
         raise NotImplementedError
 
     def flush(self) -> None:
-        """Pass on the messages that were taken."""
+        """Send the submitted messages."""
         raise NotImplementedError
 
     def expect(self) -> None:
         """Wait some microseconds for the answer to a lone message, if it is likely to come."""
 
     def show(self, fill: StatusFill, text: str) -> None:
-        """Show a status that no status node hears; the engine puts its own function here."""
+        """Show a status without notifying status nodes. The engine replaces this method."""

@@ -1,11 +1,11 @@
-"""Where a flow, or a part of it, is to run.
+"""Placement: the constraints on the workers that run a flow or a part of it.
 
-A tab, a group or a node says so under its ``vgd`` key, which Node-RED ignores:
+A tab, a group or a node sets it under its ``vgd`` key, which Node-RED ignores:
 
     {"id": "t", "type": "tab", "vgd": {"placement": {"labels": {"site": "plant-1"}}}}
 
-A deployment gives the outermost placement. What stands further in wins; labels and resources are
-merged key by key (`Placement.around`).
+A deployment provides the outermost placement. Inner placements override outer ones, and labels and
+resources are merged by key (`Placement.around`).
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from vgd_kernel.model.errors import NodeConfigError, Problem, wanted
 from vgd_kernel.model.flow import Entry
 
 MOST_REPLICAS = 1000
-"""More copies of one part are a slip of the keyboard."""
+"""A higher number is probably a typo."""
 
 Amount = Annotated[float, Field(ge=0, allow_inf_nan=False)]
 
@@ -30,33 +30,33 @@ WHEN_ALONE: Mapping[WhenAlone, str] = {
     "once": "run once, wait for the lease",
     "anywhere": "run wherever there is room",
 }
-"""What a part can do while its worker and the server do not reach each other, in words.
+"""The labels of the offline behaviors, for when a worker and the server are disconnected.
 
-``here`` goes on, starts by itself after a reboot, and is never started elsewhere meanwhile.
-``once`` pauses when the lease ends, and then starts elsewhere. ``anywhere`` goes on, also after a
-reboot, and starts elsewhere at once, so it may run twice for a while.
+``here`` keeps running, restarts after a reboot, and is never started elsewhere in the meantime.
+``once`` pauses when the lease ends, and then starts elsewhere. ``anywhere`` keeps running, even
+after a reboot, and starts elsewhere immediately, so it may run twice for a while.
 """
 
 
 class Placement(BaseModel):
-    """What a part of a flow asks of its worker.
+    """The requirements of a part of a flow for its worker.
 
     Attributes:
-        labels: Labels that the worker must have, all of them.
-        resources: What is taken of the worker's resources while the part runs, ``{"GPU": 1}``.
-        near: Id of a node, group or tab whose worker it shares; empty: of none.
-        apart: Id of a node, group or tab whose worker it must not share; empty: of none.
-        replicas: Copies, each on its own input.
-        partition_key: Property of ``msg``; messages with one value of it go to one copy. Empty:
-            the copies take messages in turn.
-        bring_packages: A worker that lacks the npm packages of its community nodes installs them;
-            else the part waits for one that has them. For a whole deployment or a job, it is also
-            the consent to install the Python packages that the flow declares.
-        when_alone: What it does when nobody can be reached: a key of `WHEN_ALONE`, or its words.
-            None: ``anywhere`` with replicas, ``here`` when only one machine has the labels and
-            resources that it asks for, else ``once``.
+        labels: Labels that the worker must all have.
+        resources: The worker resources that the part reserves while it runs: ``{"GPU": 1}``.
+        near: The ID of a node, group or tab whose worker it shares, if any.
+        apart: The ID of a node, group or tab whose worker it must not share, if any.
+        replicas: The number of replicas, each with its own input.
+        partition_key: A ``msg`` property. Messages with the same value go to the same replica. If
+            empty, messages are distributed round-robin.
+        bring_packages: A worker that lacks the npm packages of its community nodes installs them.
+            Otherwise the part waits for a worker that has them. For a deployment or a job, this
+            also permits installing the Python packages that the flow declares.
+        when_alone: The offline behavior: a key or label of `WHEN_ALONE`. None means ``anywhere``
+            with replicas, ``here`` if only one machine has the labels and resources, and else
+            ``once``.
         each: One instance runs on every worker that has the labels, and never moves. Inside such a
-            part, False makes a part that runs once, and inherits no labels or resources.
+            part, False makes a part that runs once and inherits no labels or resources.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
@@ -78,7 +78,7 @@ class Placement(BaseModel):
         return next((key for key, text in WHEN_ALONE.items() if words in (key, text)), value)
 
     def around(self, inner: Placement) -> Placement:
-        """Return what counts for a part that says ``inner`` inside of one that says this."""
+        """Return the effective placement of ``inner`` when it is nested in this one."""
         said = {key: getattr(inner, key) for key in inner.model_fields_set}
         if self.each and said.get("each") is False:
             return Placement(**{"bring_packages": self.bring_packages, **said})
@@ -88,17 +88,17 @@ class Placement(BaseModel):
 
     @property
     def names_a_worker(self) -> bool:
-        """Whether it asks anything of the worker itself."""
+        """Whether it requires labels or resources."""
         return bool(self.labels or self.resources)
 
     @property
     def stands_alone(self) -> bool:
-        """Whether it says more than labels: such a part is placed by itself."""
+        """Whether it sets more than labels, which gives the part its own partition."""
         return bool(self.model_fields_set - {"labels"})
 
 
 def placement_of(entry: Mapping[str, Any]) -> Placement | None:
-    """Return what a tab, group or node says of its place, None when it says nothing.
+    """Return the placement of a tab, group or node, or None if it has none.
 
     Raises:
         NodeConfigError: Names each field that is wrong.
@@ -115,7 +115,7 @@ def placement_of(entry: Mapping[str, Any]) -> Placement | None:
 
 
 def check_placements(entries: Iterable[Mapping[str, Any]]) -> tuple[Problem, ...]:
-    """Return what is wrong with the placements of a flow."""
+    """Return the problems of a flow's placements."""
     known = {str(entry["id"]): entry for entry in entries}
     return tuple(problem for entry in known.values() for problem in _check(entry, known))
 

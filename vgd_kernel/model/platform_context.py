@@ -1,7 +1,7 @@
-"""What the platform's own nodes see of the world beside `Context`.
+"""Internal extensions of `Context` for the platform's own nodes.
 
-These members belong to how the engine works today, so other authors do without them: they may
-change with any release. Every context has them at run time.
+They depend on engine internals and may change in any release, so other node authors should not use
+them. Every context has them at run time.
 """
 
 from __future__ import annotations
@@ -16,26 +16,26 @@ from vgd_kernel.model.node import Node
 
 
 class PlatformContext(Context, Protocol):
-    """The whole context of a node."""
+    """The full context of a node, including its internal members."""
 
     def done_all(self, msgs: Iterable[Message]) -> None:
-        """Tell that messages are handled completely; costs nothing while nobody listens."""
+        """Mark messages as fully handled. Costs nothing if there is no listener."""
 
     @property
     def run_id(self) -> str:
-        """Id of the run: nodes of one run may share what belongs to it."""
+        """The ID of the run, under which its nodes can share resources."""
 
     @property
     def run_name(self) -> str:
-        """Name of the flow, or of the copy of a deployment: the same after a restart."""
+        """The name of the flow or deployment replica. It is stable across restarts."""
 
     @property
     def completion_heard(self) -> bool:
-        """Whether `done` tells anyone."""
+        """Whether `done` has any listener."""
 
     @property
     def may_defer(self) -> bool:
-        """Whether all who would see a message that is sent now accept `model.deferred` tables."""
+        """Whether every receiver of a message sent now accepts a `Deferred` table."""
 
     @property
     def failures_are_read(self) -> bool:
@@ -47,7 +47,7 @@ class PlatformContext(Context, Protocol):
 
     @property
     def steps_before(self) -> tuple[str, ...]:
-        """Ids of the nearest steps (`NodeSpec.step`) whose messages come to this node, sorted."""
+        """The sorted IDs of the nearest upstream steps (`NodeSpec.step`)."""
 
     @property
     def senders(self) -> Sequence[tuple[str, str]]:
@@ -55,46 +55,46 @@ class PlatformContext(Context, Protocol):
 
     @property
     def only_receiver(self) -> Callable[[Message], Any] | None:
-        """What takes the messages of output 0 right now, when that has exactly one wire.
+        """The current handler for output 0, if that has exactly one wire.
 
-        It is what the receiver's ``start`` returned, unless somebody taps it.
+        It is what the receiver's ``start`` returned, unless the wire is tapped.
         """
 
     def count_sent(self, port: int, more: int) -> None:
         """Count messages that were handed to `only_receiver` directly."""
 
     def behind(self, handler: Callable[[Message], Any]) -> int | None:
-        """Return how many messages wait in the run behind the one that a handler has."""
+        """Return the number of messages queued in the run after a handler's current one."""
 
     def following(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
-        """Take over the messages that come next in the run when they are for this handler, too.
+        """Dequeue the run's next messages for as long as they are for this handler.
 
-        None of another node stands between them, so to handle them together keeps their order.
+        No other node's message is between them, so handling them together preserves the order.
         """
 
     def upcoming(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
-        """Return the next messages for this handler, so many at most; they stay in the queue."""
+        """Return up to ``most`` next messages for this handler, without dequeuing them."""
 
     @property
     def order_is_seen(self) -> bool:
-        """Whether others could notice that this node handles a message early, or late."""
+        """Whether handling a message early or late would be observable."""
 
     def soon(self, call: Callable[..., None], *args: Any) -> None:
-        """Call when what is queued now has been handled, before the loop does anything else."""
+        """Schedule a call after the messages that are queued now, before other loop work."""
 
     def next(self, call: Callable[..., None], *args: Any) -> None:
-        """Call before anything else that is queued is handled: what goes on keeps its turn."""
+        """Schedule a call ahead of all queued work, so that a continuation keeps its turn."""
 
     def press(self) -> Callable[[], None]:
-        """Let the sources of the flow wait as if its queue was full, where its policy is to wait.
+        """Pause the flow's sources as if its queue were full, if its policy is to wait.
 
-        For nodes that hand messages to something slower than the flow. Returns what ends that; to
-        be called once.
+        Nodes that feed something slower than the flow use this for backpressure. Call the returned
+        function once to resume.
         """
 
     @property
     def deliveries(self) -> Deliveries | None:
-        """What tracks the messages of sources that expect acknowledgements; None in tests."""
+        """The tracker of messages that must be acknowledged. None in tests."""
 
     def hold(self, msg: Message) -> Release | None:
         """Report that the node still works on a message after its handler has returned.
@@ -104,17 +104,17 @@ class PlatformContext(Context, Protocol):
         """
 
     def watch_backlog(self, backlog: Callable[[], Collection[Message]]) -> None:
-        """Name the node's own queue of unhandled input, which a restart delivers again."""
+        """Register the node's queue of unhandled input, which a restart redelivers."""
 
     def at_run_end(self, call: Callable[[], Awaitable[None] | None]) -> None:
         """Call something when the run has stopped, even if this node is closed earlier."""
 
     def source_id(self) -> str:
-        """Return a fresh id for a message that no other one led to, for less than `new_id`."""
+        """Return an ID for a message without a parent. Cheaper than `new_id`."""
 
     @property
     def resources(self) -> Mapping[str, float]:
-        """What the node itself asks of a worker: ``vgd.placement.resources`` of its entry."""
+        """The resources that the node requests in ``vgd.placement.resources``."""
 
     def env_names(self) -> Iterable[str]:
         """Return the names that `env` knows, of all levels."""
@@ -124,35 +124,35 @@ class PlatformContext(Context, Protocol):
         """The variables of the process alone, as flows may see them."""
 
     def link(self, target: Any, *, by_name: bool = False) -> Send:
-        """Return what hands a message to a *link in* node, as a link call does.
+        """Return a function that sends a message to a *link in* node, as a link call does.
 
         Args:
-            target: Its id, or (``by_name``) its name: first on the same tab, then anywhere.
-            by_name: Whether a name will do.
+            target: Its ID, or its name, which is looked up on the same tab first.
+            by_name: Whether a name is accepted.
 
         Raises:
             UnknownNodeError: There is no such node, or several have the name.
         """
 
     def on_link_return(self, call: Callable[[str, Message], None]) -> None:
-        """Take ``(id of the call, message)`` when a call of this node comes back."""
+        """Register a callback for ``(call ID, message)`` when a link call returns."""
 
     def link_return(self, caller: str, call: str, msg: Message) -> bool:
-        """Hand a message back to the node that called; False when it takes none."""
+        """Return a message to the calling node. False if it accepts no returns."""
 
     def on_uncaught(self, call: Callable[[str, Message], None]) -> None:
-        """Take ``(text, message)`` of each error in the run that no catch node took; until stop."""
+        """Register a callback for ``(text, message)`` of the run's uncaught errors."""
 
     def on_unanswered(self, call: Callable[[str, Message], None]) -> None:
-        """As `on_uncaught`; caught errors too, while no catch node leads to a link return."""
+        """Like `on_uncaught`, plus caught errors if no catch node leads to a return."""
 
     def receivers(self, node: str) -> Sequence[tuple[str, Node | None]]:
         """Return id and config of the nodes that a node is wired or linked to now."""
 
     def count(self, amounts: Mapping[str, float]) -> None:
-        """Add to totals that the node's metrics show by these names, such as tokens."""
+        """Increment the node's named counters, such as tokens."""
 
 
 def platform(ctx: Context) -> PlatformContext:
-    """Return the whole of a context."""
+    """Cast a context to `PlatformContext`."""
     return cast("PlatformContext", ctx)

@@ -1,9 +1,8 @@
-"""Types of what nodes take and give, as far as they are certain; what is not said is any type.
+"""The types of a node's input and output properties. An undeclared property can have any type.
 
-A port's type is a mapping from message property to the type names that it may have. A property
-that is written ``=field`` is the one whose name stands in that field of the node. Type names are
-JSON Schema's (``string``, ``number``, ``boolean``, ``null``, ``array``, ``object``) and ``buffer``
-and ``table`` (a DataFrame).
+A port's shape maps message properties to their possible type names. The property ``=field`` is the
+one that the node's ``field`` names. Type names are those of JSON Schema (``string``, ``number``,
+``boolean``, ``null``, ``array``, ``object``), plus ``buffer`` and ``table`` (a DataFrame).
 """
 
 from __future__ import annotations
@@ -28,16 +27,11 @@ class ByField:
 
 PortType = tuple[str, ...] | ByField
 Shape = Mapping[str, PortType]
-"""Property to its types."""
+"""The types of each message property."""
 
 
 def resolve(shape: Shape, raw: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
-    """Return the types of the properties of a node, those that depend on its fields included.
-
-    Args:
-        shape: What the node type says.
-        raw: The node's config, keys as in the flow file.
-    """
+    """Return a shape's types for a node's config, whose keys are as in the flow file."""
     found = {}
     for key, types in shape.items():
         name = key

@@ -1,15 +1,15 @@
-"""Values as a person looks at them: the beginning of large ones, with marks where more is.
+"""Size-limited JSON previews of message values, for display.
 
-What is small and plain stands as JSON. Everything else is an object with the key `MARK`, whose
-value says what it is; ``size`` counts what it has, ``start`` holds the first of it (absent when
-the value lies too deep or there was no room):
+Small, plain values are plain JSON. Any other value is an object whose `MARK` key gives its kind.
+``size`` is its length, and ``start`` holds its first items, unless it is nested too deeply or the
+budget is used up:
 
-    text     a long text: size in characters, start
+    text     a long string: size in characters, start
     array    a list, set or NumPy array: size in items, start, for arrays dtype and shape
     object   a dict: size in keys, start
-    buffer   bytes: size, start (numbers), mime when it is a picture
+    buffer   bytes: size, start (numbers), mime if it is an image
     table    a DataFrame: columns, dtypes, rows, start (rows)
-    figure   a Plotly figure; ``image``: what draws itself as PNG
+    figure   a Plotly figure; ``image``: an object with a PNG representation
     number   NaN and infinities, as text; ``date``: ISO 8601; ``undefined``: no value
     thing    anything else: type and text
 """
@@ -26,7 +26,7 @@ from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import MARK, number_name, to_jsonable, with_null_numbers
 
 LONGEST_TEXT = 400
-"""Characters of a text that stand in a preview."""
+"""The number of characters of a string that a preview shows."""
 
 FIRST_BYTES = 64
 FIRST_ROWS = 10
@@ -67,14 +67,14 @@ def with_null_cells(data: Any) -> Any:
 
 
 def picture_type(data: bytes) -> str:
-    """Return the MIME type of an encoded picture, empty when it is none that a browser draws."""
+    """Return the MIME type of an encoded image, or empty if a browser cannot show it."""
     if data[:4] == b"RIFF" and data[8:12] == b"WEBP":
         return "image/webp"
     return next((mime for start, mime in _PICTURES if data.startswith(start)), "")
 
 
 class _Preview:
-    """One preview; ``left`` is how many values may still be looked at."""
+    """Builds one preview. ``left`` is the remaining budget of values."""
 
     def __init__(self, most: int, text: int, *, exact: bool) -> None:
         self.exact = exact
@@ -183,7 +183,7 @@ def table_rows(table: Any, *, exact: bool = False) -> Any:
 
 
 def to_text(value: Any) -> str:
-    """Return what a value says of itself, at most 200 characters; whatever its class does."""
+    """Return the first 200 characters of a value's repr, even if its ``__repr__`` raises."""
     if isinstance(value, float):
         return repr(value) if math.isfinite(value) else number_name(value)
     try:

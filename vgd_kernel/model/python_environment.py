@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 ENVIRONMENT_TYPE = "python environment"
 
 BUILDING = "building its Python environment"
-"""Is in the reason of a deployment for as long as that takes."""
+"""The phrase in a deployment's reason while its environment is being built."""
 
 Entries = Sequence[Mapping[str, Any]]
 

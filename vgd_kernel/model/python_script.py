@@ -1,4 +1,4 @@
-"""A flow as a Python script that builds the same document with the node methods."""
+"""Generates a Python script that rebuilds a flow with the node methods."""
 
 from __future__ import annotations
 

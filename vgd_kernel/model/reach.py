@@ -1,8 +1,8 @@
-"""What a single entry may reach beyond its own tab, judged by its type and its texts; pure.
+"""Static analysis of the state that a node may share with nodes on other tabs.
 
-Every doubt counts against moving: a wrong "no" would split what belongs together, a wrong "yes"
-only costs a core. So the word ``global`` in a comment of a function counts, and a type that does
-not declare `NodeSpec.shares`, or is not built in, stays in the main process.
+It is conservative, because a missed dependency would break a flow that is split across processes,
+while a false one only costs a core. So the word ``global`` in a comment counts, and a type that is
+not built in or does not declare `NodeSpec.shares` stays in the main process.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _STATELESS_MODULES = frozenset({
     "operator", "pandas", "re", "statistics", "string", "struct", "textwrap", "time", "typing",
     "uuid", "zlib", "zoneinfo",
 })  # fmt: skip
-"""Python modules that nobody uses to hand values from one node to another."""
+"""Python modules that are not used to pass values between nodes."""
 
 _UNREAD = frozenset({"id", "type", "z", "g", "name", "label", "info", "nodes", "credentials"})
 _CODE = ("func", "initialize", "finalize", "code")
@@ -34,11 +34,11 @@ _COMPUTED = re.compile(
 _IMPORT = re.compile(r"\bfrom[ \t]+([\w.]+)[ \t]+import\b|\bimport[ \t]+([\w., \t]+)")
 _VARIABLE = re.compile(r"\$(?:\{[^}]+\}|\([^)]+\))\Z")
 _DECIDING = frozenset({*_CODE, "template", "pt", "tot", "fromt", "vt", "v2t"})
-"""Fields that say where a value comes from, beside those whose names end in ``type``."""
+"""Fields that select the source of a value, besides those whose names end in ``type``."""
 
 
 def texts_in(entry: Entry) -> Iterator[tuple[str, str]]:
-    """Yield field and text for all texts of an entry that may do something, however deep."""
+    """Yield the field and value of each string in an entry that can affect its behavior."""
     waiting = [(key, value) for key, value in entry.items() if key not in _UNREAD]
     while waiting:
         key, value = waiting.pop()
@@ -69,9 +69,9 @@ def is_copied(entry: Entry) -> bool:
 
 
 def why_bound(entry: Entry, *, in_subflow: bool) -> str:
-    """Return why an entry must run in the main process; empty when it can run anywhere.
+    """Return why an entry must run in the main process, or an empty string if it need not.
 
-    The text goes on from the name of the node.
+    The reason continues a sentence that starts with the node's name.
 
     >>> why_bound({"type": "function", "func": "global.set('a', 1)"}, in_subflow=False)
     'uses the global context'

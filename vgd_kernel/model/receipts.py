@@ -21,7 +21,7 @@ _OUTGOING = frozenset({"network", "storage", "agents"})
 
 @dataclass(frozen=True, slots=True)
 class Receipt:
-    """A node has finished with a message; ``error`` is None when that went well."""
+    """A node has finished with a message. ``error`` is None if it succeeded."""
 
     node: str
     msg: Message
@@ -33,8 +33,8 @@ class Route:
     """The nodes that messages pass until they leave the flow.
 
     Attributes:
-        nodes: All of them by id, the ends included.
-        ends: Ids of those that talk to the outside, or have nothing but debug nodes behind them.
+        nodes: All of them by ID, including the ends.
+        ends: The IDs of those that send to the outside, or have only debug nodes downstream.
     """
 
     nodes: Mapping[str, Node | None]
@@ -42,7 +42,7 @@ class Route:
 
 
 def route_behind(start: str, receivers: Receivers) -> Route:
-    """Return the route of what a node sends."""
+    """Return the route of a node's output messages."""
 
     def following(id: str) -> dict[str, Node | None]:
         return {to: it for to, it in receivers(id) if it is None or it.spec.type != "debug"}

@@ -1,8 +1,8 @@
-"""The catalogue of node types: found by entry point, listed nowhere.
+"""The registry of node types, which are discovered through entry points.
 
-Each entry point of the group ``vgd.nodes`` names a package; every `Node` class defined in a module
-below it is in the catalogue. Built-in nodes come by the same door. The entry point of the group
-``vgd.guests`` gives the types that have no Python class, Node-RED's community nodes.
+Each entry point of the group ``vgd.nodes`` names a package, and every `Node` class in its modules
+is registered. Built-in nodes are found the same way. The entry point of the group ``vgd.guests``
+provides Node-RED's community nodes, which have no Python class.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _SANDBOX_NAMES = (SANDBOX_TYPE, BUILTIN_PREFIX + SANDBOX_TYPE)
 
 
 class _NoGuests:
-    """Stands for guests where there are none, or where they cannot be looked for."""
+    """An empty `GuestTypes`, for when community nodes are unavailable."""
 
     def __init__(self, reason: str = "") -> None:
         self.classes: Mapping[str, type[Node]] = {}

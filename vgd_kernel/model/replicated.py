@@ -15,11 +15,15 @@ from typing import Any
 REPLICATED = "replicated"
 
 COMMIT_LIMIT_S = 30.0
-"""A commit that takes longer is an error for who waits; a change of the leader takes 3 to 5 s."""
+"""The timeout for waiting on a commit. A leader election takes 3 to 5 s."""
 
 
 def is_declared(entries: Iterable[Mapping[str, Any]]) -> bool:
-    """Tell whether a flow asks for the store.
+    """Return whether a tab of a flow enables the ``replicated`` context store.
+
+    Other stores are saved every few seconds. This one is saved immediately, and ``set`` calls back
+    (or can be awaited) once the server, or a majority of several, has the value on disk. Like every
+    store, it belongs to one replica of a deployment and moves with it.
 
     >>> is_declared([{"id": "t", "type": "tab", "vgd": {"stores": ["replicated"]}}])
     True
@@ -37,10 +41,8 @@ class AllCommitted:
     """Waits for several commits; unlike a coroutine, it need not be awaited."""
 
     def __init__(self, commits: Iterable[Awaitable[None] | None]) -> None:
-        """Take what `ContextStore.commit` returned."""
         self._commits = [commit for commit in commits if commit is not None]
 
     def __await__(self) -> Generator[Any, None, None]:
-        """Wait for one after the other."""
         for commit in self._commits:
             yield from commit.__await__()

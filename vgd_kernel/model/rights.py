@@ -1,8 +1,8 @@
-"""Who may do what, as one table: permissions, and the roles that are sets of them.
+"""The table of permissions and roles.
 
-A permission is a text ``RESOURCE:ACTION``. Every method of the REST API and every verb of the
-command line names the one that it needs. Jupyter Server's Authorizer knows only the actions
-``read``, ``write`` and ``execute`` on the resource ``vgd``: each permission is one of these, too.
+A permission is a string ``RESOURCE:ACTION``. Every REST method and every command names the one that
+it needs. Jupyter Server's Authorizer knows only the actions ``read``, ``write`` and ``execute`` on
+the resource ``vgd``, so each permission also maps to one of these.
 """
 
 from __future__ import annotations
@@ -17,12 +17,11 @@ JupyterAction = Literal["read", "write", "execute"]
 
 @dataclass(frozen=True, slots=True)
 class Permission:
-    """What somebody may do.
+    """A permission's Jupyter action and description.
 
     Attributes:
-        action: How Jupyter Server's Authorizers call it: ``read`` looks, ``write`` changes files,
-            ``execute`` changes what runs.
-        text: What it allows, for people.
+        action: ``read`` views, ``write`` changes files, and ``execute`` changes what runs.
+        text: A description of what it allows.
     """
 
     action: JupyterAction

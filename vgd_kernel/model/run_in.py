@@ -8,7 +8,7 @@ from pydantic import Field
 from pydantic.config import JsonDict
 
 RunIn = Literal["loop", "thread", "process", "dask"]
-"""``loop``: with the flow, as most nodes do; else see `vgd_kernel.model.services.HeavyWork`."""
+"""Where a node's work runs: on the event loop, or through `services.HeavyWork`."""
 
 _LABELS: JsonDict = {
     "loop": "Event loop",

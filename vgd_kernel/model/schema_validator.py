@@ -13,7 +13,7 @@ from typing import Any
 from vgd_kernel.model.address_grammar import load_addresses_later
 
 MOST_MISMATCHES = 3
-"""Mismatches that one message names."""
+"""The number of mismatches that one error message lists."""
 
 
 class Validator:

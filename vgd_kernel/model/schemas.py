@@ -1,4 +1,4 @@
-"""JSON Schemas of objects, written as rows of a form: arguments of tools, structured answers."""
+"""Builds and parses the JSON Schemas of tool arguments and structured answers."""
 
 from __future__ import annotations
 
@@ -82,10 +82,10 @@ def object_schema(rows: Sequence[Property]) -> dict[str, Any]:
 
 
 def parse_schema(text: str) -> dict[str, Any]:
-    """Return the JSON Schema of an object that a person wrote.
+    """Parse a user's JSON Schema of an object.
 
     Raises:
-        ValueError: It is not one; says what was expected.
+        ValueError: It is invalid. The message says what was expected.
     """
     load_addresses_later()
     from jsonschema import SchemaError, validators  # type: ignore[import-untyped]  # has no types

@@ -1,9 +1,9 @@
-"""Secret texts that this process knows, left out of all that it shows or writes down.
+"""Redacts the secrets that this process knows from everything that it displays or stores.
 
-A node that gets a password says so (`conceal`); what goes to a canvas, a log, a journal or a
-recording passes `redact`. Messages between nodes do not: there a secret may be needed. Whoever
-writes the flow can still get it out (turned round, one letter at a time): this keeps secrets off
-screens and out of files where nobody expects them, also in the forms that programs write them in.
+A node registers a password with `conceal`. Output for a canvas, log, journal or recording passes
+through `redact`, which also finds common encodings. Messages between nodes are not redacted,
+because they may need the secret. This prevents accidental leaks only: a flow's author can still
+extract a secret, for example reversed or one character at a time.
 """
 
 from __future__ import annotations
@@ -14,23 +14,23 @@ from collections.abc import Iterator
 from urllib.parse import quote, quote_plus
 
 SHOWN = "[secret]"
-"""What stands in the place of a secret."""
+"""The replacement for a secret."""
 
 SHORTEST = 8
-"""Characters of the shortest text that is left out; shorter ones stand in too much else."""
+"""The minimum length of a redacted secret. Shorter strings match too much other text."""
 
 SHORTEST_LINE = 16
-"""The same of a line of a longer secret, such as a key: logs are written line by line."""
+"""The same for one line of a multiline secret, because logs are written line by line."""
 
 MOST = 1000
-"""Secrets that are remembered, the newest."""
+"""The number of secrets that are remembered. The oldest are dropped first."""
 
 _known: dict[str, None] = {}
 _forms: list[str] = []
 
 
 def conceal(text: str) -> None:
-    """Show a text to nobody from now on.
+    """Register a secret, so that `redact` removes it from now on.
 
     >>> conceal("open sesame"); redact("say open sesame, GET /?say=open%20sesame")
     'say [secret], GET /?say=[secret]'
@@ -54,7 +54,7 @@ def redact(text: str) -> str:
 
 
 def _written(secret: str) -> Iterator[str]:
-    """Yield how a secret stands in texts: as it is, in JSON, in addresses, in Basic's base64."""
+    """Yield the forms of a secret: plain, escaped for JSON, URL-encoded and in Base64."""
     yield secret
     yield repr(secret)[1:-1]
     yield json.dumps(secret)[1:-1]
@@ -62,7 +62,7 @@ def _written(secret: str) -> Iterator[str]:
     yield quote(secret, safe="")
     yield quote_plus(secret)
     data = secret.encode("utf-8", "surrogatepass")
-    for before in range(3):  # bytes that share a group of base64 with its begin
+    for before in range(3):  # each alignment within a Base64 group
         encoded = b64encode(bytes(before) + data).decode()
         yield encoded[-(-before * 8 // 6) : (before + len(data)) * 8 // 6]
     yield from (line for line in secret.splitlines() if len(line) >= SHORTEST_LINE)

@@ -1,9 +1,9 @@
-"""Entries as files may hold them that people pass on: without what node types know as secrets.
+"""Strips secrets from flow entries before they are saved in files that may be shared.
 
-A notebook, the edits beside it and the flow files that it writes are mailed and put under version
-control. Out of them stay the credentials of a node, also where somebody wrote one into a field of
-its own, all other `literal_secrets`, and these texts wherever else they stand: there `SHOWN` says
-that something was left out. `SecretStore.take_out` is for flows that must still run.
+Notebooks, their canvas changes and the flow files that they write get emailed and committed. They
+omit a node's credentials, even those typed into an ordinary field, and all other `literal_secrets`.
+Wherever else these strings occur, `REDACTED` replaces them. For flows that must still run, use
+`SecretStore.take_out`.
 """
 
 from __future__ import annotations
@@ -43,12 +43,12 @@ def secrets_of(entry: Mapping[str, Any]) -> dict[str, str]:
 
 
 def without_secrets(fields: Mapping[str, Any], registry: Registry, *, type: str = "") -> Entry:
-    """Return an entry, or some fields of one, without secrets.
+    """Return an entry, or some of its fields, without secrets.
 
     Args:
-        fields: What is to be written down; not changed.
-        registry: The node types, which know what is secret.
-        type: Of the entry, for fields without one.
+        fields: The fields to save. They are not modified.
+        registry: The node types, which declare their secret fields.
+        type: The entry's type, if the fields do not include it.
     """
     kind = registry.get(str(fields.get("type") or type))
     secret = password_fields(kind)
@@ -67,12 +67,12 @@ def without_secrets(fields: Mapping[str, Any], registry: Registry, *, type: str 
 
 
 def with_secrets(saved: Any, plain: Any, now: Any) -> Any:
-    """Return a value that was saved without its secrets, with those that the code has now.
+    """Restore the secrets in a saved value from the code's current value.
 
     Args:
-        saved: The value.
-        plain: What the code says now, without secrets.
-        now: The same with them.
+        saved: The value that was saved without secrets.
+        plain: The code's current value, without secrets.
+        now: The code's current value, with secrets.
 
     >>> with_secrets("mqtt://a:[secret]@new", "mqtt://a:[secret]@old", "mqtt://a:pw@old")
     'mqtt://a:pw@new'
@@ -89,7 +89,7 @@ def with_secrets(saved: Any, plain: Any, now: Any) -> Any:
 
 
 def _origins(before: str, after: str) -> list[int]:
-    """Return which placeholder of a JSON text each one of its edited version is, even if moved."""
+    """Map each placeholder in edited JSON to its index in the original, even if it moved."""
     old, new = dict(enumerate(_places(before))), list(_places(after))
     origins: dict[int, int] = {}
     for clue in ("line", "start", "name", "order"):

@@ -1,12 +1,11 @@
-"""Values as JSON: what leaves the process as text (CLI, REST, canvas, files).
+"""Converts message values to JSON for the CLI, REST, the canvas and files, with secrets redacted.
 
-The forms are Node-RED's: a Buffer is ``{"type": "Buffer", "data": [...]}``, a date its ISO
-text, undefined is absent. NaN and infinities are null, as `JSON.stringify` writes them, or on
-request ``{"$vgd": "number", "text": "NaN"}`` (`Numbers`), which lets the canvas tell NaN from null.
-A Decimal is a number, or a string if a float would change its digits. A UUID or a path is a string,
-and a timedelta is in seconds. A pandas DataFrame is
-``{"type": "DataFrame", "columns": [...], "data": [[...], ...], "rows": N}``, cut to the
-first `MAX_ROWS` rows; an open request is ``{"type": "request"}``. Secrets are left out (`secrecy`).
+The forms are Node-RED's: a Buffer is ``{"type": "Buffer", "data": [...]}``, a date is its ISO
+string, and undefined is omitted. NaN and infinities are null, as in `JSON.stringify`, or on request
+``{"$vgd": "number", "text": "NaN"}`` (`Numbers`), so that the canvas can distinguish them. A
+Decimal is a number, or a string if a float would change its digits. A UUID or a path is a string, a
+timedelta is in seconds, and an open request is ``{"type": "request"}``. A DataFrame is ``{"type":
+"DataFrame", "columns": [...], "data": [[...]], "rows": N}``, up to `MAX_ROWS` rows.
 """
 
 from __future__ import annotations
@@ -24,10 +23,10 @@ from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.secrecy import redact
 
 MARK = "$vgd"
-"""Key of an object that stands for what JSON lacks; `vgd_kernel.model.preview` has more of them."""
+"""The key that marks a value without a JSON form. `preview` uses it for more kinds."""
 
 Numbers = Literal["null", "marked", "kept"]
-"""What becomes of NaN and infinities: null, an object with `MARK`, or what they are."""
+"""The form of NaN and infinities: null, an object with `MARK`, or unchanged."""
 
 _ODD = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
 
@@ -53,7 +52,7 @@ def to_jsonable(value: Any, *, strict: bool = False, numbers: Numbers = "null") 
 
 
 def to_line(value: Any) -> str:
-    """Return a value as one line for people: JSON, but for numbers that it lacks.
+    """Format a value as one line of JSON for display, keeping NaN and infinities.
 
     >>> to_line({"a": float("nan"), "b": [None, float("-inf")]})
     '{"a": NaN, "b": [null, -Infinity]}'
@@ -67,7 +66,7 @@ def number_name(value: float) -> str:
 
 
 def from_jsonable(value: Any) -> Any:
-    """Return what a JSON value stands for: bytes and marked numbers; all else stays as it is.
+    """Restore the bytes and marked numbers in a JSON value.
 
     >>> from_jsonable({"payload": {"type": "Buffer", "data": [104, 105]}})
     {'payload': b'hi'}

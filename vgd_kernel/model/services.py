@@ -1,6 +1,7 @@
-"""Protocols of the world that a node may ask for by ``ctx.service(PROTOCOL)``.
+"""The protocols of the services that nodes get from ``ctx.service(PROTOCOL)``.
 
-The implementations live in `vgd_kernel.services`; `vgd_kernel.app` joins them to a run.
+`vgd_kernel.services` implements them, and `vgd_kernel.app` adds them to a run. The environment
+variables that describe a job's run are also defined here.
 """
 
 from __future__ import annotations
@@ -22,15 +23,15 @@ ThingT_co = TypeVar("ThingT_co", covariant=True)
 ResultT = TypeVar("ResultT")
 
 RESUMED_SINCE = "VGD_RUN_SINCE"
-"""Environment value of a flow that goes on from an earlier run: what notebooks did since then
-(seconds of the epoch; ``inf``: nothing) need not be done again."""
+"""The environment variable of a resumed flow. Notebooks that ran since this epoch time (``inf`` for
+none) need not run again."""
 
 
 class StepMemory(dict[str, tuple[str, dict[str, Any]]]):
-    """What each step of a flow worked on last: id of the message, and results by node.
+    """The last input of each workflow step: its message ID, and the results by node.
 
-    Who runs a flow again from the middle on means the results of before that point, though another
-    run had them. So who starts run after run of one flow hands the same memory to each.
+    A run that starts in the middle of a flow needs the upstream results of an earlier run. So a
+    caller that starts successive runs of one flow passes the same memory to each.
     """
 
 
@@ -40,7 +41,7 @@ class ConfigNodes(dict[str, Node]):
 
 @dataclass(frozen=True, slots=True)
 class NotebookResult:
-    """What came of one execution of a notebook.
+    """The result of executing a notebook.
 
     Attributes:
         output: The executed copy.
@@ -71,28 +72,28 @@ class NotebookRunner(Protocol):
         progress: Callable[[str], None] | None = None,
         guard: Guard = NO_GUARD,
     ) -> NotebookResult:
-        """Execute a notebook; cancelling the call ends the notebook's kernel.
+        """Execute a notebook. Canceling the call stops the notebook's kernel.
 
         Args:
             notebook: The ``.ipynb`` to execute.
             parameters: Values for its cell tagged ``parameters``.
-            offered: Values of which it gets those that are its parameters.
-            output: Where a copy of the executed notebook goes besides the run's own folder.
-            inputs: Files that it reads, relative to its folder, ``*`` stands for several: an
-                earlier run counts only if they have not changed.
-            since: An earlier run with the same cells, parameters and inputs stands for this one
-                when it was begun since then, seconds of the epoch; None: none does.
-            progress: Gets what it is doing, for people.
+            offered: Optional values, which are passed only if it has such parameters.
+            output: A path for a copy of the executed notebook, besides the run's own folder.
+            inputs: Files or glob patterns that it reads, relative to its folder. An earlier run is
+                reused only if they have not changed.
+            since: Reuse a run with the same cells, parameters and inputs that started after this
+                epoch time. None disables reuse.
+            progress: Called with progress messages.
             guard: If it is active, the kernel gets only the files that it allows, and no network.
 
         Raises:
-            FlowError: No such file, not a notebook, or a cell raised (names the cell and error).
+            FlowError: The file is missing or not a notebook, or a cell raised an exception.
         """
 
 
 @runtime_checkable
 class JobStarter(Protocol):
-    """Has the server run its jobs."""
+    """Runs jobs on the server."""
 
     async def run(
         self,
@@ -102,17 +103,17 @@ class JobStarter(Protocol):
         offered: Mapping[str, Any] | None = None,
         progress: Callable[[str], None] | None = None,
     ) -> NotebookResult:
-        """Run a job once and wait for its end; cancelling the call cancels the run.
+        """Run a job once and wait for it to finish. Canceling the call cancels the run.
 
         Args:
-            job: Its id, or its name when only one has it.
-            parameters: Values for its parameters, in place of those that it has.
-            offered: Values of which it gets those that are its parameters.
-            progress: Gets what it is doing, for people.
+            job: Its ID or unique name.
+            parameters: Values that override its parameters.
+            offered: Optional values, which are passed only if it has such parameters.
+            progress: Called with progress messages.
 
         Raises:
-            FlowError: No such job, or its run did not succeed.
-            ServerError: There is no server, or it refused.
+            FlowError: There is no such job, or its run did not succeed.
+            ServerError: The server is unreachable or rejected the request.
         """
 
 
@@ -129,26 +130,22 @@ class JavaScript(Protocol):
         """
 
     def enter(self, text: bytes, *, timeout_s: float = 10.0, settle: bool = False) -> bytes:
-        """Hand a text (UTF-8) to the function ``__host.enter`` and return the text it gives.
+        """Call ``__host.enter`` with a UTF-8 string, and return its result.
 
         Args:
-            text: What it gets.
-            timeout_s: Longest time.
-            settle: Promises may be at work: what counts is the text of ``__host.settle``, called
-                after microtasks have run.
+            text: The argument.
+            timeout_s: The timeout.
+            settle: Run pending microtasks, and return the result of ``__host.settle`` instead.
 
         Raises:
-            NodeTimeoutError: It took longer, or needed too much memory.
+            NodeTimeoutError: It timed out or exceeded its memory limit.
         """
 
     def answer(self, answer: Callable[[bytes], bytes]) -> None:
-        """Answer what scripts ask in the middle of a call.
+        """Set the handler for ``__host.ask(text)``, which scripts call synchronously.
 
-        They ask by ``__host.ask(text)``, which gives the answer; and ``__host.clock()`` gives
-        milliseconds.
-
-        Args:
-            answer: Gives a text (UTF-8) for a text; must not raise.
+        The handler takes and returns UTF-8 and must not raise. Scripts also get ``__host.clock()``,
+        which returns milliseconds.
         """
 
     def provide(self, name: str) -> None:
@@ -165,18 +162,18 @@ class JavaScript(Protocol):
 
 @runtime_checkable
 class JavaScriptFactory(Protocol):
-    """Makes isolates; a service that a node asks for once per flow."""
+    """The service that creates isolates. A node requests it once per flow."""
 
     def isolate(self, key: str) -> JavaScript:
-        """Return the isolate of a key (the flow's id), made when it is not there yet."""
+        """Return the isolate for a key (the flow's ID), creating it if necessary."""
 
     def library(self, name: str) -> Callable[[bytes], bytes]:
-        """Return what calls a bundled library; see `vgd_kernel.model.js.libraries`."""
+        """Return a function that calls a bundled library; see `js.libraries`."""
 
 
 @runtime_checkable
 class HeavyWork(Protocol):
-    """Lets nodes work beside the loop: in a thread, in a process, on a Dask cluster."""
+    """Runs a node's work off the event loop: in a thread, a process or on a Dask cluster."""
 
     def handler(
         self,
@@ -187,17 +184,17 @@ class HeavyWork(Protocol):
         take: Callable[[Message], Any],
         send: Callable[[Message, Any], None],
     ) -> Receive:
-        """Return the handler of a node whose work is done elsewhere; to be called in `start`.
+        """Return the handler of a node whose work runs elsewhere. Call it in `start`.
 
-        Messages are worked on side by side; results and errors come in the messages' order.
+        Messages are processed concurrently, and results and errors are sent in input order.
 
         Args:
-            ctx: The node's context; with ``dask`` a task takes its ``resources``.
-            run_in: Where; not ``loop``.
-            work: Gets what was taken of a message. It may not use the context; for ``process`` and
-                ``dask`` it is pickled, with what it gets and gives.
-            take: Returns what the work gets; called on the loop.
-            send: Gets the message and the result; called on the loop.
+            ctx: The node's context. A Dask task reserves its ``resources``.
+            run_in: Where to run. Not ``loop``.
+            work: Gets the result of ``take``. It must not use the context. For ``process`` and
+                ``dask`` it is pickled, as are its argument and result.
+            take: Extracts the argument of ``work`` from a message. Called on the event loop.
+            send: Gets the message and the result. Called on the event loop.
 
         Raises:
             FlowError: The work cannot be pickled.
@@ -205,23 +202,23 @@ class HeavyWork(Protocol):
 
 
 class Workplace(Protocol, Generic[ThingT_co]):
-    """A thread or process that keeps one thing: an SQLite connection, an ONNX session."""
+    """A thread or process that holds one resource, such as an SQLite connection."""
 
     async def call(
         self, function: Callable[Concatenate[ThingT_co, ...], ResultT], /, *arguments: Any
     ) -> ResultT:
-        """Return ``function(thing, *arguments)``, called there; calls take turns.
+        """Call ``function(resource, *arguments)`` there. Calls run one at a time.
 
-        A call that is cancelled before its turn is not made; one under way goes on to its end.
+        A call that is canceled before it starts is skipped. One in progress runs to completion.
 
         Raises:
-            Exception: What making the thing or the function raises.
+            Exception: Whatever the function, or creating the resource, raises.
         """
 
 
 @runtime_checkable
 class Workplaces(Protocol):
-    """Gives nodes a thread or a process of their own, for work with a state."""
+    """Gives a node a dedicated thread or process for stateful work."""
 
     def open(
         self,
@@ -230,28 +227,28 @@ class Workplaces(Protocol):
         *,
         run_in: Literal["thread", "process"] = "thread",
     ) -> Workplace[ThingT]:
-        """Return a place that lasts until the node stops; the thing's ``close`` is called then.
+        """Return a workplace that lasts until the node stops, and then closes its resource.
 
         Args:
             ctx: The node's context.
-            make: Makes the thing, there, for the first call.
-            run_in: For ``process``, all that goes there and back is pickled.
+            make: Creates the resource there, on the first call.
+            run_in: For ``process``, all arguments and results are pickled.
         """
 
 
 @dataclass(frozen=True, slots=True)
 class FlowLimits:
-    """What all nodes of a run share of the platform's settings.
+    """The platform settings that apply to all nodes of a run.
 
     Attributes:
-        kept_messages: Most messages that a node keeps back (join, sort, batch, …); 0: any number.
-        file_folder: Folder that file names without a leading ``/`` start from; empty: the
-            flow's folder. Nodes get their paths from `vgd_kernel.model.folders.file_locator`.
-        code_files: Whether function nodes in JavaScript may use the modules ``fs`` and
-            ``child_process``.
-        module_folder: Folder whose ``node_modules`` function nodes find packages in, as in those
-            of the folders above; empty: where the process runs.
-        code_folder: Working directory of function nodes that use modules; empty: the process's.
+        kept_messages: The messages that a node (join, sort, batch) may buffer. 0 means no limit.
+        file_folder: The base folder of relative file names. Defaults to the flow's folder. Nodes
+            get their paths from `vgd_kernel.model.folders.file_locator`.
+        code_files: Whether JavaScript function nodes may use ``fs`` and ``child_process``.
+        module_folder: Function nodes find packages in the ``node_modules`` of this folder and its
+            parents. Defaults to the working directory.
+        code_folder: The working directory of function nodes with modules. Defaults to the
+            process's.
     """
 
     kept_messages: int = 0
@@ -261,16 +258,12 @@ class FlowLimits:
     code_folder: str = ""
 
     def has_room(self, kept: int) -> bool:
-        """Tell whether a node may keep so many messages."""
+        """Return whether a node may buffer this many messages."""
         return not self.kept_messages or kept <= self.kept_messages
 
 
 def limits_of(service: Callable[[type[FlowLimits]], FlowLimits]) -> FlowLimits:
-    """Return the limits of a run, the defaults where it was started without.
-
-    Args:
-        service: ``ctx.service``.
-    """
+    """Return the limits of a run, or the defaults if it has none, given ``ctx.service``."""
     try:
         return service(FlowLimits)
     except (PlatformError, KeyError):

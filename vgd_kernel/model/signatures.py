@@ -1,4 +1,7 @@
-"""Signatures of users' functions, whose annotations may name what only type checkers import."""
+"""Reads the signatures of users' functions, and converts annotations to port types.
+
+Annotations may use names that only type checkers import.
+"""
 
 from __future__ import annotations
 

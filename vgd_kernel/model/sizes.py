@@ -1,4 +1,4 @@
-"""Numbers of bytes as people read and write them."""
+"""Formats and parses byte sizes, such as ``1.5 GB``."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ _SIZE = re.compile(r"(\d{1,15}(?:\.\d+)?) ?(?:([kmgt])(i?))?(b?)")
 
 
 def size_text(size_bytes: float) -> str:
-    """Return a size with three digits.
+    """Format a size with three significant digits.
 
     >>> size_text(1_530_000), size_text(12), size_text(999_999)
     ('1.53 MB', '12 B', '1 MB')

@@ -19,7 +19,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 PREFIX = "vgd1:"
 
 LARGEST_BYTES = 50_000_000
-"""Of the JSON text: a short snippet can hold any number of zeros."""
+"""The limit on the decompressed JSON, because a short snippet can expand to any size."""
 
 
 def to_snippet(entries: Iterable[Mapping[str, Any]]) -> str:
@@ -31,10 +31,10 @@ def to_snippet(entries: Iterable[Mapping[str, Any]]) -> str:
 
 
 def from_snippet(text: str) -> list[Entry]:
-    """Return the entries of a snippet; white space in it (a mail's line ends) does not count.
+    """Return the entries of a snippet. Whitespace, such as an email's line breaks, is ignored.
 
     Raises:
-        FlowSyntaxError: It is none, or was cut off.
+        FlowSyntaxError: The text is not a snippet, or is truncated.
     """
     packed = "".join(text.split())
     if not packed.startswith(PREFIX):

@@ -1,4 +1,4 @@
-"""Which nodes of a flow show results that an edit has outdated.
+"""Finds the nodes whose displayed results are stale after an edit.
 
 This only decides the marks on the canvas. What a run computes again is decided by `model.reuse`.
 """

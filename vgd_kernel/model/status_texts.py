@@ -27,7 +27,10 @@ _WORDS = {
 
 
 def shown_status(text: str) -> str:
-    """Return a status text as a person reads it, without secrets.
+    """Return a status text for display, with secrets redacted.
+
+    Node-RED's nodes set keys of its message catalog as their status. Status nodes get the key, so
+    that flows can compare it, and users see the translation.
 
     >>> shown_status("node-red:common.status.connected"), shown_status("3 of 4")
     ('connected', '3 of 4')
@@ -36,10 +39,9 @@ def shown_status(text: str) -> str:
 
 
 def status_arguments(status: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the arguments of ``ctx.status`` for a status as a flow writes it.
+    """Return the arguments of ``ctx.status`` for a status object from a flow.
 
-    Further keys, and those that are there but empty, go on to status nodes as they are. What is
-    undefined is not there.
+    Other keys and empty values are passed to status nodes unchanged. Undefined values are dropped.
 
     >>> status_arguments({"fill": "red", "text": 5, "level": 2, "shape": UNDEFINED})
     {'fill': 'red', 'text': '5', 'details': {'level': 2}}

@@ -5,26 +5,25 @@ from __future__ import annotations
 from collections.abc import Callable
 
 MOST_UNSENT_BYTES = 16 * 1024 * 1024
-"""A client that is further behind than this counts as gone; a model writes 1 KB a second."""
+"""A client that lags further counts as disconnected. A model writes 1 KB per second."""
 
 
 def _nothing() -> None:
-    """Stand for a listener that nobody has set."""
+    """The default callback."""
 
 
 class StreamedBody:
-    """Between the node that writes and the server that sends.
+    """The buffer of a streamed response, between the node that writes it and the server.
 
     Attributes:
-        size_bytes: Of all that was written.
+        size_bytes: The total number of bytes written.
         has_ended: Nothing more will be written.
-        is_abandoned: The client has left; what is written is dropped.
-        on_change: Set by who sends; called when there is more to `take`, or the end has come.
-        on_abandon: Set by who writes; called once when the client leaves before the end.
+        is_abandoned: The client has disconnected, so writes are dropped.
+        on_change: Set by the server. Called when there is more to `take`, or at the end.
+        on_abandon: Set by the node. Called once if the client disconnects before the end.
     """
 
     def __init__(self) -> None:
-        """Begin empty."""
         self.size_bytes = 0
         self.has_ended = self.is_abandoned = False
         self.on_change: Callable[[], None] = _nothing
@@ -49,7 +48,7 @@ class StreamedBody:
         return bytes(unsent)
 
     def abandon(self) -> None:
-        """Take note that nobody reads on; harmless after the end."""
+        """Record that the client has stopped reading. Does nothing after the end."""
         if not self.has_ended:
             self.has_ended = self.is_abandoned = True
             self._unsent.clear()

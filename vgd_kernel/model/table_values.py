@@ -1,8 +1,8 @@
-"""What comes out of tables of pandas and arrays of NumPy, as Python's own values.
+"""Converts NumPy and pandas values to native Python values.
 
-Code takes single values out of them without a thought: ``table["price"].mean()`` is a
-``np.float64``, a count a ``np.int64``, a day a ``Timestamp``. For JavaScript's rules these are
-numbers and dates, and a table is a list of rows.
+Such scalars easily end up in messages: ``table["price"].mean()`` is a ``np.float64``, a count a
+``np.int64``, a day a ``Timestamp``. JavaScript's rules must treat them as numbers and dates, and a
+table as a list of rows.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from typing import Any
 
 
 def own_value(value: Any, *, zone: datetime.tzinfo | None = datetime.UTC) -> Any:
-    """Return a single value of NumPy or pandas as Python's own, every other value as it is.
+    """Return a NumPy or pandas scalar as a Python value, and any other value unchanged.
 
     Args:
-        value: What is missing (``NaT``, ``NA``) becomes None.
-        zone: Of a moment that has none; pandas takes it for UTC, too.
+        value: Any value. ``NaT`` and ``NA`` become None.
+        zone: The zone of naive timestamps. pandas also assumes UTC.
     """
     home = type(value).__module__.partition(".")[0]
     own = value
@@ -35,9 +35,9 @@ def own_value(value: Any, *, zone: datetime.tzinfo | None = datetime.UTC) -> Any
 
 
 def own_rows(value: Any) -> Any:
-    """Return a DataFrame as a list of rows, every other value as it is.
+    """Return a DataFrame as a list of rows, and any other value unchanged.
 
-    Rows are dicts with texts as keys; an index that has a name is a column, a missing number None.
+    Rows are dicts with string keys. A named index becomes a column, and NaN becomes None.
     """
     if not hasattr(value, "itertuples"):
         return value

@@ -1,4 +1,4 @@
-"""Durations: one parser for commands, settings and REST fields, and their formatters. Pure.
+"""Parses and formats durations, such as ``1h30m``, for commands, settings and REST fields.
 
 This belongs to `model` rather than `system` because jobs, rollouts and periods are parsed here.
 """
@@ -141,5 +141,5 @@ def zone_name(zone: tzinfo) -> str:
 
 
 def local_time(epoch_s: float) -> str:
-    """Return a moment in this machine's time zone, as commands print it."""
+    """Format an epoch time in the local zone, as commands print it."""
     return f"{datetime.fromtimestamp(epoch_s).astimezone():%Y-%m-%d %H:%M:%S}"

@@ -1,4 +1,4 @@
-"""What TLS clients trust, whichever Python runs them."""
+"""Makes TLS clients accept the same certificates on every Python version."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ import ssl
 
 
 def as_usual(context: ssl.SSLContext) -> ssl.SSLContext:
-    """Let a client's context take authorities as Node.js, browsers and older Pythons do; return it.
+    """Make a client context accept the CAs that Node.js and browsers do, and return it.
 
-    Since Python 3.13 default contexts ask for every extension that RFC 5280 names. The certificate
-    of a private authority that a plain ``openssl req -x509`` has made lacks some of them. Chain,
-    times, names and basic constraints are checked as before.
+    Since Python 3.13, default contexts require every extension that RFC 5280 names, and a private
+    CA from a plain ``openssl req -x509`` lacks some. The chain, validity period, names and basic
+    constraints are still checked.
     """
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     return context

@@ -1,8 +1,7 @@
-"""A flow as a notebook that runs.
+"""Converts a flow to a runnable notebook.
 
-A flow that was made of a notebook (`from_notebook`) gets its cells back, as they are now, in the
-order of its wires. Any other one becomes a notebook that builds the flow, starts it and shows what
-came to its debug nodes.
+A flow that came from a notebook (`from_notebook`) gets its current cells back, in wire order. Any
+other flow becomes a notebook that builds it, runs it and shows the output of its debug nodes.
 """
 
 from __future__ import annotations
@@ -67,7 +66,7 @@ def _environment(entries: Iterable[Entry]) -> str:
 
 
 def _in_order(steps: Sequence[Entry], entries: Iterable[Entry]) -> list[Entry]:
-    """Return nodes so that none stands before one that leads to it; else as they stand."""
+    """Sort nodes topologically, and otherwise preserve their order."""
     wires = {entry["id"]: [target for _, target in wires_of(entry)] for entry in entries}
     ordered: dict[str, None] = {}
 

@@ -10,7 +10,7 @@ from vgd_kernel.model.errors import CallError
 ALWAYS_PASSED = ("caller", "session", "filter")
 
 _PASSED = "_passed"
-"""In the message of a call: the ``names`` that the agents above it list, and their ``session``."""
+"""The key, in a tool call's message, of the calling agents' ``names`` and ``session``."""
 
 
 def listed_names(msg: Mapping[str, Any], own: Iterable[str]) -> list[str]:
@@ -19,7 +19,7 @@ def listed_names(msg: Mapping[str, Any], own: Iterable[str]) -> list[str]:
 
 
 def tool_context(msg: Mapping[str, Any], names: Collection[str]) -> dict[str, Any]:
-    """Return the properties of a message that its tool calls carry."""
+    """Return the message properties that an agent passes to its tools, bypassing the model."""
     values = {name: msg[name] for name in (*ALWAYS_PASSED, *names) if msg.get(name) is not None}
     return {**values, _PASSED: {"names": list(names), "session": msg.get("session")}}
 

@@ -10,7 +10,7 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.signatures import read_signature
 
 CALL = "_call"
-"""Property in which a *tool* node brings the arguments for a plain function."""
+"""The property in which a *tool* node passes the arguments for a plain function."""
 
 _MESSAGE_NAMES = ("m", "message", "msg")
 

@@ -1,6 +1,6 @@
-"""Tools: what an agent, or a client of another protocol, may call.
+"""Tools that agents and protocol clients can call, and the properties passed to them.
 
-A node offers tools by sharing a `Toolbox` (``ctx.share``); who uses them names the node::
+A node provides tools by sharing a `Toolbox` (``ctx.share``), and callers refer to that node::
 
     for tool in await tools_of(ctx, self.tools):
         result = await tool.call({"city": "Bergen"})
@@ -32,7 +32,7 @@ class ArgumentError(CallError):
 
 @dataclass(frozen=True, slots=True)
 class ToolResult:
-    """What a tool answered.
+    """The result of a tool call.
 
     Attributes:
         value: Any value; a model gets it as text or JSON.
@@ -103,7 +103,7 @@ class Tool:
 
 @runtime_checkable
 class Toolbox(Protocol):
-    """What a node shares to offer tools."""
+    """The object that a node shares to provide tools."""
 
     async def tools(self) -> Sequence[Tool]:
         """Return the tools that it has now."""

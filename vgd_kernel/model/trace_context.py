@@ -1,9 +1,9 @@
-"""W3C Trace Context: which trace a message belongs to, and what the next service is told.
+"""Distributed tracing: W3C Trace Context propagation, spans and the tracing service.
 
-A message that is being traced is in the trace under its `TRACE_KEY`. Another one is in the trace
-that its ``traceparent`` names: as a property of its own, as a header of the request that it came
-by, or as a user property of MQTT 5. Any other message is the root of a trace whose id follows from
-its ``_msgid``, so that all calls made for it share one.
+A traced message has its trace under `TRACE_KEY`. Another message belongs to the trace in its
+``traceparent``, which may be a property, a header of its request or an MQTT 5 user property. Any
+other message is the root of a trace whose ID derives from its ``_msgid``, so all its calls share
+it.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _TRACESTATE = re.compile(r"[\x20-\x7e]{1,512}")
 
 @dataclass(frozen=True, slots=True)
 class TraceContext:
-    """A place in a trace.
+    """The identity of a span in a trace.
 
     Attributes:
         trace_id: 32 hex digits.
@@ -76,7 +76,7 @@ class TraceContext:
 
     @classmethod
     def received(cls, msg: Mapping[str, Any]) -> TraceContext | None:
-        """Return what the caller that brought a message has said of its trace."""
+        """Return the trace context that the message's sender passed, if any."""
         request = msg.get("req")
         headers = request.get("headers") if isinstance(request, Mapping) else None
         for carrier in (msg, headers, msg.get("userProperties")):

@@ -10,8 +10,8 @@ from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.trace_context import TraceContext
 
 TRACE_VARIABLE = "TRACEPARENT"
-"""Tells a process the trace that it works for (OpenTelemetry, "Environment Variables as Context
-Propagation Carriers")."""
+"""Passes a trace to a process (OpenTelemetry, "Environment Variables as Context Propagation
+Carriers")."""
 
 
 @dataclass(slots=True)
@@ -19,17 +19,17 @@ class Span:
     """The time that one node spent on one message.
 
     Attributes:
-        context: Its trace, and its own id.
-        parent: Id of the span that sent the message; empty for a root.
-        run: Name of the run; of a deployment, the id of the copy.
-        node: Id of the node.
-        name: Name of the node, may be empty.
-        type: Type of the node.
-        msgid: Of the message.
-        start_s: By the wall clock of its machine.
-        duration_s: None while the node is at work.
-        error: What the node raised or reported, empty when nothing.
-        counts: What the node counted meanwhile, such as tokens.
+        context: Its trace ID and span ID.
+        parent: The ID of the span that sent the message, or empty for a root.
+        run: The name of the run, or the replica ID in a deployment.
+        node: The node ID.
+        name: The node name, which may be empty.
+        type: The node type.
+        msgid: The message ID.
+        start_s: The start time, by the wall clock of its machine.
+        duration_s: None while the node is working.
+        error: The error that the node raised or reported, if any.
+        counts: The node's counter increments during the span, such as tokens.
     """
 
     context: TraceContext
@@ -45,7 +45,6 @@ class Span:
     counts: dict[str, float] = field(default_factory=dict)
 
     def to_json(self) -> dict[str, Any]:
-        """Return it for a canvas."""
         return {
             "trace": self.context.trace_id,
             "id": self.context.span_id,
@@ -62,12 +61,12 @@ class Span:
 
 @dataclass(frozen=True, slots=True)
 class Tracing:
-    """The service that says which messages the runs of a process trace, and where spans go.
+    """The service that configures the sampling and export of traces for a process.
 
     Attributes:
-        share_of: Returns the share (0 to 1) of a run's messages, given its name.
-        export: Takes each span that has ended, and must not block.
-        parent: The trace that this whole process works for: the run of a job.
+        share_of: Returns the sampling rate (0 to 1) of a run, given its name.
+        export: Called with each finished span. It must not block.
+        parent: The trace that the entire process belongs to, such as a job's run.
     """
 
     share_of: Callable[[str], float] = lambda name: 0.0

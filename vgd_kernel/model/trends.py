@@ -1,4 +1,4 @@
-"""The trend of a series, with a range.
+"""Estimates the linear trend of a time series, with a range (Theil-Sen).
 
 The slope is Theil and Sen's: the median of the slopes between all pairs of points, so spikes and
 bursts do not bend it. Its range is the middle half of those slopes. See Sen, "Estimates of the
@@ -16,7 +16,7 @@ from statistics import median
 
 @dataclass(frozen=True, slots=True)
 class Trend:
-    """A level and its slopes per second: the likeliest, and the ends of their range."""
+    """The current value, and the median, low and high slopes per second."""
 
     value: float
     slope: float

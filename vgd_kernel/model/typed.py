@@ -30,10 +30,10 @@ from vgd_kernel.model.js.values import to_iso, to_number, to_text
 from vgd_kernel.model.message import UNDEFINED, Message
 
 Evaluate = Callable[[Message], Any]
-"""Give the value for a message; may raise ExpressionError."""
+"""Returns the value for a message. May raise ExpressionError."""
 
 Put = Callable[[Message, Any], bool]
-"""Put a value where a typed input points; False when a parent cannot hold it."""
+"""Stores a value at a typed input's path. Returns False if a parent cannot hold it."""
 
 Target = Literal["msg", "flow", "global"]
 
@@ -80,7 +80,7 @@ def parse_json(text: str) -> Any:
     try:
         return _decode(text)
     except (msgspec.MsgspecError, UnicodeEncodeError, RecursionError):
-        pass  # not JSON; or numbers and texts beyond what this decoder takes
+        pass  # invalid JSON, or a value that msgspec does not support
     try:
         return json.loads(text, parse_constant=_refuse)
     except (ValueError, RecursionError):
@@ -164,7 +164,7 @@ def _json(value: str) -> Evaluate:
 
 
 def raising(error: ExpressionError) -> Callable[..., Any]:
-    """Return what raises a copy of an error whenever it is called."""
+    """Return a function that raises a copy of an error on every call."""
 
     def fail(*arguments: Any) -> Any:
         if not isinstance(error, ThrownError):
@@ -181,7 +181,7 @@ def _context_get(scope: Literal["flow", "global"], value: str, ctx: Context) -> 
     try:
         path = paths.parse(key)
     except ThrownError:
-        return lambda msg: UNDEFINED  # Node-RED: nothing stands under a wrong path
+        return lambda msg: UNDEFINED  # as in Node-RED, an invalid path has no value
     context = ctx.context(scope)
     if any(isinstance(part, paths.Reference) for part in path):
         return lambda msg: context.get(path_text(path, msg), store)
@@ -189,15 +189,15 @@ def _context_get(scope: Literal["flow", "global"], value: str, ctx: Context) -> 
 
 
 def compile_input(value: Any, type: str, ctx: Context) -> Evaluate:
-    """Return the closure that gives a typed input's value for a message.
+    """Return a function that evaluates a typed input for a message.
 
-    A value that is wrong for its type is an error of every message, as in Node-RED; only JSONata
-    is read at once.
+    As in Node-RED, an invalid value causes an error for every message. Only invalid JSONata raises
+    immediately.
 
     Args:
-        value: What the author entered.
-        type: One of Node-RED's typed inputs; an unknown one gives the value as it is.
-        ctx: The node.
+        value: The value from the form.
+        type: One of Node-RED's typed inputs. An unknown type gives the value unchanged.
+        ctx: The node's context.
 
     Raises:
         ExpressionError: The JSONata does not parse.
@@ -274,5 +274,5 @@ def _compile_target(value: str, type: Target, ctx: Context) -> Put:
 
 
 def config_error(ctx: Context, field: str, error: Exception) -> NodeConfigError:
-    """Return the error of one field of a node, made from an error of what stands in it."""
+    """Convert an error in the value of a field to a `NodeConfigError`."""
     return NodeConfigError((field_problem(ctx.id, ctx.node_type, field, error),))

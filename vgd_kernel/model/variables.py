@@ -33,11 +33,11 @@ class Variables(Protocol):
         """
 
     def why_missing(self, name: str) -> str:
-        """Return what to tell a user about a variable that the flow cannot read."""
+        """Return the error message for a variable that the flow cannot read."""
 
 
 def snapshot_prefix(name: str) -> str:
-    """Return how the snapshot of a variable begins, so that it never stands in for another one."""
+    """Return the prefix of a variable's snapshot, which ties it to that variable."""
     return f"{name}:"
 
 

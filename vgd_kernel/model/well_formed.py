@@ -1,8 +1,8 @@
-r"""Texts without half characters.
+r"""Replaces lone surrogates in strings, so that they can be encoded as UTF-8.
 
-JSON and JavaScript know a text such as ``"\ud83d"``, the first half of an emoji that was cut off;
-UTF-8 does not. Node.js writes U+FFFD in its place (ECMA-262, ``String.prototype.toWellFormed``),
-and so does everything here that writes a text to a file, a socket, a process or a screen.
+JSON and JavaScript allow a string such as ``"\ud83d"``, the first half of a truncated emoji, but
+UTF-8 does not. Like Node.js (``String.prototype.toWellFormed``), VGD writes U+FFFD instead to
+files, sockets, processes and the screen.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ def to_utf8(text: str) -> bytes:
 
 
 def well_formed(value: Any) -> Any:
-    """Return a JSON value as it can be written in UTF-8: each half character is U+FFFD.
+    """Return a JSON value with each lone surrogate replaced by U+FFFD.
 
-    A value that has none is returned as it is, the same object.
+    If it has none, the same object is returned.
     """
     try:
         text = value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)

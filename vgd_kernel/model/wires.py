@@ -1,7 +1,7 @@
-"""Wires that lead to another process: what the hidden node ``wire out`` asks of the world.
+"""The protocols of wires to other processes, which the hidden ``wire out`` node uses.
 
-A flow whose nodes are placed on several workers is cut; each wire that crosses becomes such a node.
-The worker that hosts a run provides the implementation.
+When a flow is split across workers, each crossing wire becomes such a node. The worker that hosts a
+run provides the implementation.
 """
 
 from __future__ import annotations
@@ -17,37 +17,37 @@ OnError = Callable[[str | BaseException, Message | None], None]
 
 
 class PoisonError(MessageError):
-    """A message that was given up because it ended the worker that took it, again and again."""
+    """A message was abandoned because it repeatedly crashed the worker that received it."""
 
 
 class WireOut(Protocol):
-    """The near end of a wire to another process."""
+    """The sending end of a wire to another process."""
 
     @property
     def full(self) -> bool:
-        """It cannot take more: the sources of the flow wait, where the flow's policy is to wait."""
+        """Whether its buffer is full, which pauses the sources if the flow's policy is to wait."""
 
     def send(self, msg: Message) -> None:
-        """Take a message, which is the wire's own from now on.
+        """Send a message, and take ownership of it.
 
         It is delivered at least once, in order, and stays on disk until the other side has it.
 
         Raises:
-            MessageError: It cannot travel, or is too large.
+            MessageError: It cannot be serialized or is too large.
         """
 
 
 class ShiftOut(Protocol):
-    """What divides messages between this run and a canary."""
+    """Splits traffic between this run and a canary."""
 
     def send(self, msg: Message) -> None:
-        """Take a message, for one side or the other."""
+        """Route a message to one of the two sides."""
 
     def flush(self) -> None:
-        """Hand on all that waits."""
+        """Send all buffered messages."""
 
     def to_json(self) -> dict[str, Any]:
-        """Return where the slots are."""
+        """Return the current assignment of the slots."""
 
 
 @runtime_checkable
@@ -58,15 +58,15 @@ class Wires(Protocol):
         """Return a wire.
 
         Args:
-            id: Of the crossing; the node that stands for it has the same.
-            error: Told of messages that are given up later.
+            id: The ID of the crossing, and of its ``wire out`` node.
+            error: Called for messages that are abandoned later.
 
         Raises:
             PlatformError: There is no such wire.
         """
 
     def when_safe(self, call: Callable[[], None]) -> None:
-        """Call once all that was sent over wires until now is on disk, or acknowledged."""
+        """Call back when all messages sent so far are on disk or acknowledged."""
 
     def shift(self, id: str, keep: Callable[[Message], None], error: OnError) -> ShiftOut:
-        """Return a shift; ``keep`` sends a message to the nodes here, the rest is as in `wire`."""
+        """Return a traffic split. ``keep`` sends a message to the local nodes; see `wire`."""

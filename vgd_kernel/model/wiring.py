@@ -1,4 +1,4 @@
-"""How the entries of a flow hang together: wires, links, and what is no node."""
+"""Reads the wires and links of flow entries, and recognizes tabs, groups and subflows."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from typing import Any
 from vgd_kernel.model.flow import FlowDocument
 
 STRUCTURAL_TYPES = frozenset({"tab", "group", "subflow"})
-"""Entries that are no nodes."""
+"""The types of entries that are not nodes."""
 
 
 def is_structural(type_name: str) -> bool:
-    """Tell whether entries of a type are no nodes of the registry (tabs, groups, subflows)."""
+    """Return whether a type is a tab, group or subflow, which the registry does not have."""
     return type_name in STRUCTURAL_TYPES or type_name.startswith("subflow:")
 
 

@@ -15,17 +15,21 @@ from vgd_kernel.model.node import Node
 
 
 class Witness(Protocol):
-    """Hears of the streams that are written for one message. It must not change the messages."""
+    """Is notified when a node starts or finishes streaming its answer to one message.
+
+    Unlike ``ctx.follow``, it also gets the node and its input and output messages, from which a
+    chat derives sources, costs and test cases. It must not modify them.
+    """
 
     def began(self, node: str, msg: Message) -> None:
-        """A node begins a stream (``ctx.pieces``) for this message."""
+        """A node has started a stream (``ctx.pieces``) for this message."""
 
     def ended(self, node: str, msg: Message) -> None:
-        """It has the whole answer, and is about to send this message."""
+        """The node has the complete answer, and is about to send this message."""
 
 
 class WitnessContext(Protocol):
-    """What every context of the engine has for witnesses."""
+    """The members of every engine context that stream observers use."""
 
     def configs(self) -> Mapping[str, Node]:
         """Return the config of each node that runs in this process, by id."""
@@ -34,12 +38,12 @@ class WitnessContext(Protocol):
         """Return why a node did not start; empty when it did."""
 
     def offered(self, name: str) -> Mapping[str, Callable[..., Any]]:
-        """Return what answers a question (see ``ctx.offer``), by id of the nodes that do."""
+        """Return the handlers of a query (see ``ctx.offer``), by node ID."""
 
     def witness(self, msgid: str, witness: Witness) -> Callable[[], None]:
-        """Make somebody the one witness of a message; return what ends that."""
+        """Set the only observer of a message. Returns a function that removes it."""
 
 
 def witnessing(ctx: Context) -> WitnessContext:
-    """Return that part of a context."""
+    """Cast a context to `ObserverContext`."""
     return cast("WitnessContext", ctx)

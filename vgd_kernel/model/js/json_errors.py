@@ -1,4 +1,4 @@
-"""What V8 says about a text that is not JSON; flows compare and show these texts."""
+"""Reproduces V8's ``JSON.parse`` error messages, which flows compare and display."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ _PLAIN = re.compile(r'[^"\\\x00-\x1f]*')
 _DIGITS = re.compile(r"[0-9]*")
 _LITERALS = {"t": "true", "f": "false", "n": "null"}
 _NO_JSON = frozenset({"NaN", "Infinity", "undefined", "[object Object]"})
-"""What JavaScript writes for values that have no JSON; V8 names no token of these."""
+"""The string forms of values that have no JSON. V8 names no token for these."""
 
 _CONTEXT = 10
-"""Characters on each side that are shown of a long text."""
+"""The number of characters shown on each side of an error in a long string."""
 
 
 class _StopError(Exception):
-    """Reading ends here; the text says why."""
+    """Stops parsing, with the error message."""
 
 
 class _Reader:
-    """Reads a text as JSON up to its first fault."""
+    """Parses JSON up to the first syntax error."""
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -51,7 +51,7 @@ class _Reader:
         return self.next
 
     def stop(self, reason: str) -> None:
-        """End with a reason and the place."""
+        """Stop with a reason and the position."""
         before = self.text[: self.position]
         line = len(re.findall(r"\r\n|\n|\r", before)) + 1
         column = len(re.split(r"\r\n|\n|\r", before)[-1]) + 1
@@ -60,7 +60,7 @@ class _Reader:
         raise _StopError(f"{reason}{joiner}{where}")
 
     def unexpected(self, expected: str = "") -> None:
-        """End at a token that does not belong here; V8 names what is wanted only inside of data."""
+        """Stop at an unexpected token. V8 names the expected one only inside a container."""
         character = self.next
         if expected:
             self.stop(f"Expected {expected}")
@@ -200,7 +200,7 @@ class _Reader:
 
 
 def json_error(text: str) -> str:
-    """Return what V8 says about a text that is not JSON.
+    """Return V8's error message for invalid JSON.
 
     >>> json_error("{bad")
     "Expected property name or '}' in JSON at position 1 (line 1 column 2)"

@@ -15,15 +15,14 @@ _TREES = _LEAVES | {dict, list}
 _TEXT = frozenset({str})
 _encode = msgspec.json.Encoder().encode
 _UNLIKE = re.compile(rb"\.0(?![0-9])|[0-9]e")
-"""Whole and very large or small numbers, which JavaScript writes in another way; or a text that
-looks like one."""
+"""Matches numbers that JavaScript formats differently, and strings that resemble them."""
 
 MOST_LEVELS = 100
-"""Deeper values are left to who tells that they contain themselves."""
+"""Deeper values take the slow path, which detects circular references."""
 
 
 def quick_json(value: Any) -> str | None:
-    """Return ``JSON.stringify(value)``, None when it is not certain to be right.
+    """Return ``JSON.stringify(value)`` using msgspec, or None if the result might differ.
 
     >>> quick_json({"a": [1.5, None, "x"]}), quick_json(1.0), quick_json({1: 2})
     ('{"a":[1.5,null,"x"]}', None, None)

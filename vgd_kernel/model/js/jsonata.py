@@ -1,4 +1,4 @@
-"""JSONata expressions, compiled once, bounded in time, with Node-RED's additions.
+"""Compiles and evaluates JSONata expressions, with a timeout and Node-RED's additions.
 
 The additions are ``$flowContext``, ``$globalContext``, ``$env``, ``$clone`` and ``$moment``. An
 expression that names ``msg`` itself is given ``{"msg": message}``, as in Node-RED for old flows.
@@ -39,14 +39,14 @@ from vgd_kernel.model.own_thread import OwnThread
 from vgd_kernel.model.table_values import own_value
 
 TIMEOUT_MS = 5_000
-"""Longest evaluation: the library holds the interpreter's lock, so a loop would stop everything."""
+"""The evaluation timeout. The library holds the GIL, so an infinite loop would block all."""
 
 _CONTEXT = re.compile(r"\s*\$(flow|global)Context\(\s*([\"'])([A-Za-z_][\w.]*)\2\s*\)\s*\Z")
 _WRITES = re.compile(r"&|\$string\b")
-"""By these a value becomes text; the library writes ``null`` where it meets one that it lacks."""
+"""Matches string conversions, in which the library writes ``null`` for unsupported values."""
 _CIRCULAR = "A context value could not be converted"
 _INSIDE = re.compile("could not be converted|Cannot convert Python object|int too big")
-"""What the library says when it meets such a value in the middle of an evaluation."""
+"""Matches the library's errors for an unsupported value during an evaluation."""
 
 _ADVICE = "expected a JSONata expression such as payload.value * 2. Fix the expression."
 
@@ -54,13 +54,13 @@ _MOMENT_MARK = "_isAMomentObject"
 _MOMENT_TEXT = re.compile(r'\{"' + _MOMENT_MARK + r'":(\d+)\}')
 
 _MOST = 2**63
-"""The library takes whole numbers below it."""
+"""The library supports only integers below this."""
 
 _MARK = "\ue000held"
 _WRITTEN = re.compile(rf'\{{\s*"{_MARK}":\s*([0-9]+)\s*\}}')
 _PRINTED = (date, time, timedelta, PurePath, Decimal, UUID)
 _JSON_ITEM = re.compile(r'(?:": ?|^\[|[:\[,]\[|[\[,]\n +|["}\]],|\[[^ ]*,)\Z')
-"""How the text before a value ends if that is part of a list or an object."""
+"""Matches the end of the text before a value that is part of a list or an object."""
 
 
 def _register(expression: Any, ctx: Context, stashes: list[Stash]) -> None:
@@ -86,7 +86,7 @@ def _register(expression: Any, ctx: Context, stashes: list[Stash]) -> None:
     expression.register("_flowContext", partial(context_value, "flow"))
     expression.register("_globalContext", partial(context_value, "global"))
     expression.register("env", env)
-    for scope in ("flow", "global"):  # where they stand without a call, as in $map(keys, …)
+    for scope in ("flow", "global"):  # for use as values, as in $map(keys, …)
         expression.register(f"{scope}Context", partial(plain_value, scope))
 
 
@@ -183,7 +183,7 @@ class _NamedFunctions:
 
 
 def _prepared(text: str, ctx: Context | None, moments: Moments | None, stashes: list[Stash]) -> Any:
-    """Return the library's expression, with our functions; ValueError when it is none."""
+    """Compile an expression with our functions registered, or raise ValueError."""
     import jsonatapy  # heavy: only flows with expressions load it
 
     source = rewritten(with_patterns(with_selections(text)))
@@ -252,33 +252,29 @@ def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evalua
     return evaluate
 
 
-# ``$moment`` in JSONata: Node-RED gives expressions moment.js, whose objects have methods.
-#
-# The library evaluates JSON alone: a moment travels as its number, in an expression that was
-# rewritten (`jsonata_rewriting`).
-
-
 class Moments:
-    """The moments of one expression.
+    """Implements ``$moment`` for one expression. In Node-RED it returns moment.js objects.
+
+    The library supports only JSON, so a moment is represented by its index, in an expression that
+    `jsonata_rewriting` has rewritten.
 
     Attributes:
-        stash: Holds the dates of the message, when it has any.
+        stash: Holds the dates of the message, if it has any.
     """
 
     def __init__(self, ctx: Context) -> None:
-        """Start without any."""
         self.stash = Stash()
         self._held: list[Moment] = []
         self._library = MomentLibrary(ctx)
 
     def register(self, expression: Any) -> None:
-        """Give a compiled expression the functions that make moments and call their methods."""
+        """Register the functions that create moments and call their methods."""
         expression.register("_moment", self._make)
-        expression.register("moment", self._make_plainly)  # where it stands without a call
+        expression.register("moment", self._make_plainly)  # for use as a value
         expression.register("_call", self._call)
 
     def around(self, evaluate: Callable[..., Any]) -> Callable[..., Any]:
-        """Return the evaluation of a rewritten expression, which starts without moments."""
+        """Wrap an evaluation so that it starts without moments and converts them at the end."""
 
         def evaluate_with_moments(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
             self._held.clear()
@@ -315,7 +311,7 @@ class Moments:
             raise ValueError(str(error)) from None
 
     def result(self, value: Any) -> Any:
-        """Return a result with its moments as dates; in texts they are as in JSON."""
+        """Return a result with its moments as dates, or as ISO strings inside strings."""
         if isinstance(value, dict):
             found = self._shown(value)
             if isinstance(found, Moment):
@@ -331,23 +327,20 @@ class Moments:
         return str(self._library.call("toISOString", self._held[number]))
 
 
-# What JSONata cannot hold while an expression is evaluated: Buffers, dates, requests, circles.
-#
-# Each stands there as an object with one key, so it is an object for ``$type`` as in jsonata.js,
-# and can be found again in a text that was written of it.
-
-
 class Stash:
-    """The values of one evaluation."""
+    """Holds the values of one evaluation that JSONata cannot: Buffers, dates, requests, cycles.
+
+    Each is replaced by a marker object with one key. So ``$type`` sees an object, as in jsonata.js,
+    and the value can be found again in a string that was built from it.
+    """
 
     def __init__(self) -> None:
-        """Start without any."""
         self.values: list[Any] = []
         self.table_keys: list[str] = []
         self._around: set[int] = set()
 
     def hide(self, value: Any) -> Any:
-        """Return a value with marks for what JSONata cannot hold.
+        """Return a value with markers in place of unsupported values.
 
         Raises:
             ExpressionError: It is nested too deeply.
@@ -360,7 +353,7 @@ class Stash:
 
     def _hidden(self, value: Any, key: Any = None) -> Any:
         if type(value) is int and not -_MOST < value < _MOST:
-            return float(value)  # as in JavaScript, where all numbers are
+            return float(value)  # JavaScript has only floats
         if value is None or isinstance(value, (str, bool, int, float)):
             return value
         if not isinstance(value, (Mapping, list, tuple)) or id(value) in self._around:
@@ -390,7 +383,7 @@ class Stash:
         return to_json_text(str(value)) if is_in_json else str(value)
 
     def show(self, value: Any) -> Any:
-        """Return a result with the values that the marks stand for; in a text they are JSON."""
+        """Return a result with its markers restored. Inside a string, they become JSON."""
         if isinstance(value, str):
             return _WRITTEN.sub(self._written, value)
         if isinstance(value, dict):
@@ -426,16 +419,16 @@ def _table_warning(text: str, ctx: Context | None) -> Callable[[Stash], None]:
 
 
 def _skip(value: Any) -> None:
-    """Take a value of a type that is no JSON for null."""
+    """Encode an unsupported type as null."""
 
 
 _encode = msgspec.json.Encoder(enc_hook=_skip).encode
 
 
 def ends(value: Any) -> bool:
-    """Tell whether a value has an end for certain.
+    """Return whether a value is certainly free of circular references.
 
-    The library follows one that stands in itself until the memory is full.
+    The library follows a circular reference until it runs out of memory.
     """
     try:
         _encode(value)
@@ -447,7 +440,7 @@ def ends(value: Any) -> bool:
 
 
 def _is_tree(value: Any) -> bool:
-    """Tell whether a value of many levels holds only what JSON has, and never itself."""
+    """Return whether a deeply nested value has only JSON types and no circular reference."""
     around: set[int] = set()
     waiting = [(value, False)]
     while waiting:

@@ -1,4 +1,4 @@
-"""Gives JSONata only the part of a context value that an expression goes on to select.
+"""Passes JSONata only the part of a context value that an expression selects.
 
 The library copies whatever it receives, so one entry would otherwise cost as much as all of them.
 """

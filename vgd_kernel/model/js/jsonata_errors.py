@@ -1,7 +1,7 @@
-"""What jsonata.js says where the Python port says it otherwise; flows compare and show these texts.
+"""Rewords the Python library's JSONata errors as jsonata.js does, because flows compare them.
 
-The port leaves some facts out (the function of a wrong argument); they are read from the
-expression where it leaves no doubt.
+The library omits some details, such as the function that got an invalid argument. They are
+recovered from the expression where that is unambiguous.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ _FIXED = {
 }
 
 Try = Callable[..., Any]
-"""``evaluate(source, **functions)``: evaluates a source with functions more; raises ValueError."""
+"""``evaluate(source, **functions)`` evaluates with extra functions, or raises ValueError."""
 
 _QUOTED = r"\"(?:\\.|[^\"\\])*\"|'(?:\\.|[^'\\])*'"
 _PIECE = re.compile(rf"{_QUOTED}|[\w$]+|~>|.", re.DOTALL)
@@ -63,16 +63,15 @@ _COMPARISON = re.compile(rf"({_SIDE})\s*([<>]=?)\s*({_SIDE})")
 
 
 class JsonataError(ExpressionError):
-    """An expression that failed while it was evaluated.
+    """The evaluation of a JSONata expression failed.
 
-    jsonata.js throws an object that is no Error: whose own text is asked for says only that.
+    jsonata.js throws a plain object instead of an Error, so its string form is ``[object Object]``.
 
     Attributes:
-        reason: The code of jsonata.js, such as ``D3137``; empty when it has none.
+        reason: The jsonata.js error code, such as ``D3137``, or empty if there is none.
     """
 
     def __init__(self, said: str, expression: str) -> None:
-        """Word what the library said as jsonata.js does."""
         super().__init__(jsonata_error(said, expression))
         lead = _LEAD.match(said)
         self.reason = (lead[1] or "") if lead else ""
@@ -85,7 +84,7 @@ class JsonataError(ExpressionError):
         return error
 
     def as_object(self) -> ExpressionError:
-        """Return the error of a node that hands the thrown object on as it is."""
+        """Return the error for a node that passes on the thrown object unchanged."""
         found = ExpressionError("[object Object]")
         found.code = self.reason
         return found
@@ -109,7 +108,7 @@ def jsonata_error(said: str, expression: str) -> str:
 
 
 def _function(expression: str) -> str:
-    """Return the name of the function that was called: the last one, in doubt."""
+    """Return the name of the called function, or of the last one if there are several."""
     names = _CALL.findall(expression)
     return f'"{"".join(names[-1])}"' if names else "anonymous"
 
@@ -190,15 +189,14 @@ _WORDS: dict[str, Callable[[str, str], str]] = {
 }
 
 
-# Which part of an expression failed, and on what: jsonata.js tells, the library does not.
-#
-# So the parts are evaluated by themselves, and comparisons note what they compare.
+# Unlike jsonata.js, the library does not report which subexpression failed, or on which values. So
+# subexpressions are evaluated separately, and comparisons record their operands.
 
 
 def parts(expression: str) -> list[str]:
-    """Return the calls in an expression and the beginnings of its chain, as they are evaluated.
+    """Return the calls in an expression and the prefixes of its chain, in evaluation order.
 
-    What stands in a function needs its variables, so it is no part.
+    Function bodies are skipped, because they need their variables.
 
     >>> parts("$abs($max(a)) ~> $map(function($x) { $abs($x) }) ~> $floor()")[:3]
     ['$max(a)', '$abs($max(a))', '$abs($max(a))']
@@ -219,16 +217,16 @@ def parts(expression: str) -> list[str]:
         elif token[0] == "~>" and not begun:
             found.append(expression[: token.start()].rstrip())
         if not token[0].isspace():
-            is_chained = before == "~>"  # so it gets what stands before
+            is_chained = before == "~>"  # so it takes the preceding value
             before, place = (f"~>{token[0]}" if is_chained else token[0]), token.start()
     return [part for part in found if part != expression.strip()]
 
 
 def blamed(said: str, text: str, evaluate: Try) -> JsonataError:
-    """Return the error of an expression in the words of jsonata.js.
+    """Find the failing subexpression, and return its error as jsonata.js words it.
 
     Args:
-        said: What the library said.
+        said: The library's error message.
         text: The expression.
         evaluate: Evaluates against the same message.
     """
@@ -244,7 +242,7 @@ def blamed(said: str, text: str, evaluate: Try) -> JsonataError:
                     word = _word_before(text, text.find(part))
                     return JsonataError(str(error), f"${word}()" if word else _without_parts(part))
             except (TypeError, ExpressionError):
-                continue  # no expression by itself
+                continue  # not valid on its own
         text = _without_parts(text)
     return JsonataError(said, text)
 
@@ -257,7 +255,7 @@ def _without_parts(expression: str) -> str:
 
 
 def _word_before(expression: str, end: int) -> str:
-    """Return ``and`` or ``or`` where a part stands right of it: jsonata.js blames that word."""
+    """Return the ``and`` or ``or`` before a subexpression, which jsonata.js blames instead."""
     words = [""]
     for token in _PIECE.finditer(expression, 0, end):
         if token[0] in ("(", "[", "{"):
@@ -272,7 +270,7 @@ def _word_before(expression: str, end: int) -> str:
 
 
 def _noting(expression: str, begin: int, end: int) -> str:
-    """Return a piece of an expression in which comparisons tell first what they compare."""
+    """Return a slice of an expression, with comparisons rewritten to record their operands."""
     found = []
     for match in _COMPARISON.finditer(expression, begin, end):
         sides = []
@@ -297,7 +295,7 @@ def _of_comparison(said: str, text: str, evaluate: Try) -> str:
         seen.update(given)
         return True
 
-    with suppress(ValueError, TypeError, ExpressionError):  # the same error, as a rule
+    with suppress(ValueError, TypeError, ExpressionError):  # usually the same error
         evaluate(_noting(text, 0, len(text)), _noted=note)
     if not seen:
         return said

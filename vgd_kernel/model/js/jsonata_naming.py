@@ -1,8 +1,7 @@
-"""JSONata expressions that name values of a message and do nothing else with them.
+"""Evaluates JSONata expressions that only select values from a message, without copying them.
 
-jsonata.js gives the values themselves; the library gives copies, which are not the same objects as
-what stands in the message. So paths, lists and objects of paths, and choices between paths are
-followed here.
+jsonata.js returns the message's own objects, but the library returns copies. So paths, lists and
+objects of paths, and conditionals between paths are evaluated here.
 """
 
 from __future__ import annotations
@@ -34,11 +33,11 @@ _KEYWORDS = frozenset({"and", "or", "in", "true", "false", "null", "msg"})
 
 
 def naming(text: str, compile: Compile) -> Evaluate | None:
-    """Return a closure that gives what an expression names; None when it does more than that.
+    """Return an evaluator for an expression that only selects values, or None for any other.
 
     Args:
         text: The expression.
-        compile: Has the library evaluate a part, such as a path through a list.
+        compile: Compiles a subexpression with the library, such as a path through a list.
     """
     if LEGACY.search(text):
         return None
@@ -55,7 +54,7 @@ def naming(text: str, compile: Compile) -> Evaluate | None:
 
 
 def _path(text: str, compile: Compile) -> Evaluate | None:
-    """Return a closure that follows a path to the value itself; None when the text is no path."""
+    """Return an evaluator that follows a path, or None if the text is not a path."""
     keys = [key.strip() for key in text.split(".")]
     if _PATH.match(text) is None or not _KEYWORDS.isdisjoint(keys):
         return None
@@ -65,7 +64,7 @@ def _path(text: str, compile: Compile) -> Evaluate | None:
         value: Any = msg
         for key in keys:
             if type(value) is not dict:
-                return evaluate(msg, bindings)  # a list, mostly
+                return evaluate(msg, bindings)  # usually a list
             value = value.get(key, UNDEFINED)
         return value
 
@@ -73,7 +72,7 @@ def _path(text: str, compile: Compile) -> Evaluate | None:
 
 
 def _pairs(text: str) -> dict[str, str]:
-    """Return the paths of an object that has nothing else, by their names; else nothing."""
+    """Return the paths of an object constructor by key, or nothing if it has other values."""
     inner, place, pairs = text.strip(), 1, dict[str, str]()
     if not (inner.startswith("{") and inner.endswith("}")):
         return {}
@@ -97,7 +96,7 @@ def _building(values: dict[str, Evaluate]) -> Evaluate:
 
 
 def _listing(values: list[Evaluate]) -> Evaluate:
-    """Return a closure that makes a list of values; lists among them are joined."""
+    """Return an evaluator that builds a list of values, flattening nested lists."""
 
     def build(msg: Message, bindings: dict[str, Any] | None = None) -> list[Any]:
         found = [value(msg, bindings) for value in values]
@@ -113,7 +112,7 @@ def _choice(text: str, compile: Compile) -> Evaluate | None:
     values = [value for part in parts if (value := _option(part, compile))]
     if not parts or len(values) < len(parts):
         return None
-    compile(text)  # which tells what is wrong with it
+    compile(text)  # raises for a syntax error
     holds = compile(f"$boolean(({condition}))")
 
     def choose(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
@@ -132,7 +131,7 @@ def _option(text: str, compile: Compile) -> Evaluate | None:
 
 
 def _branches(text: str) -> list[str]:
-    """Return the condition of a choice and what it chooses from; of anything else one part.
+    """Split a conditional into its condition and branches. Anything else is one part.
 
     >>> _branches("a ? b : c ? d : e"), _branches("a ? b"), _branches("a[b ? 1 : 2]")
     (['a ', ' b ', ' c ? d : e'], ['a ', ' b'], ['a[b ? 1 : 2]'])

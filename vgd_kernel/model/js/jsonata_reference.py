@@ -63,7 +63,6 @@ class ReferenceExpression:
         self._definition = ""
 
     def register(self, name: str, function: Callable[..., Any]) -> None:
-        """Add a function."""
         self._functions[name] = function
 
     def register_override(self, name: str, function: Callable[..., Any]) -> None:

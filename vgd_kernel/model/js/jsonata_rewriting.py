@@ -1,10 +1,10 @@
-"""Expressions as the library needs them where Node-RED gives JSONata more than JSON.
+"""Rewrites JSONata expressions so that the Python library behaves like jsonata.js in Node-RED.
 
-A function of ours cannot return undefined, so ``$flowContext(x)`` becomes a property of an object
-that may lack it. ``$moment(x)`` returns an object with methods: it and the calls of methods, which
-nothing else in JSONata looks like, become calls of functions of ours. Their arguments go as the
-properties of an object, too, because there an undefined one is absent. ``$keys()`` gets the context
-that the library forgets, and ``$now(picture, timezone)`` is written as what it means.
+A registered function cannot return undefined, so ``$flowContext(x)`` becomes an optional property
+of an object. ``$moment(x)`` and its method calls, whose syntax is unique in JSONata, become calls
+of registered functions. Their arguments are passed in an object too, where undefined ones are
+absent. ``$keys()`` gets the context value that the library omits, and ``$now(picture, timezone)``
+is expanded. Regular expressions, ``$number`` and ranges are also corrected.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _DECIMAL = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?")
 _WITH_BASE = re.compile(r"0(?:[xX][0-9a-fA-F]+|[oO][0-7]+|[bB][01]+)")
 
 _URL = ";,/?:@&=+$-_.!~*'()#"
-"""What ``encodeURI`` leaves as it is; ``encodeURIComponent`` only the second half of it."""
+"""The characters that ``encodeURI`` leaves unescaped."""
 _COMPONENT = "-_.!~*'()"
 
 
@@ -41,7 +41,7 @@ def _decoding(name: str) -> Callable[[str], str]:
 
 
 def _decode_base64(text: str) -> str:
-    """Decode as Node.js's Buffer does: what is no Base64 is left out, and half a byte."""
+    """Decode like Node.js's Buffer, which ignores invalid characters and a partial byte."""
     return from_base64(text).decode("latin-1")
 
 
@@ -73,10 +73,10 @@ def _clone(value: Any) -> Any:
 
 
 def read_numeral(text: str) -> float:
-    """Return ``$number(text)`` of a text.
+    """Return ``$number(text)`` for a string.
 
     Raises:
-        ValueError: In the words of the library.
+        ValueError: With the library's error message.
     """
     if _WITH_BASE.fullmatch(text):
         return int(text, 0)
@@ -91,7 +91,7 @@ FUNCTIONS: dict[str, Callable[[Any], Any]] = {
     "numeral": lambda value: read_numeral(value) if isinstance(value, str) else value,
     **{name: _of_text(function) for name, function in _OF_TEXTS.items()},
 }
-"""By name; each takes one value, which is there."""
+"""Replacement functions by name. Each takes one defined value."""
 
 _OURS = f"{'|'.join(FUNCTIONS)}|flowContext|globalContext"
 _OF_CONTEXT = "keys|spread"
@@ -113,7 +113,7 @@ _OPERATORS = frozenset({"and", "or", "in"})
 _OF_PATH = re.compile(r"\$number\(\s*([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)\s*\)")
 
 _HARD = re.compile(r"\(\?(?:[=!]|<[=!])|\\[1-9k]")
-"""What the library does not know: look-around and references back."""
+"""Matches what the library does not support: lookaround and backreferences."""
 
 _MATCHER = (
     'function($s){{($m:=$_matches({source},"{flags}",$s);$n:=function($i){{$i<$count($m)?'
@@ -127,13 +127,13 @@ _TAKING = {
     '($type($p)="string"?($exists($l)?$split($s,$p,$l):$split($s,$p))'
     ':$_pieces({"text":$s,"found":[$match($s,$p)],"most":$l}))}',
 }
-"""Functions that take such a function only in jsonata.js, written by those that do here."""
+"""Replacements for the functions that accept a matcher function only in jsonata.js."""
 
 _CLOSING = {"(": ")", "[": "]", "{": "}"}
 
 
 def rewritten(expression: str) -> str:
-    """Return an expression in which what the library lacks are calls that it knows.
+    """Return an expression with unsupported features replaced by calls of our functions.
 
     >>> rewritten('$moment(a, "x").format("L") & "."')
     '$_moment({"0":a,"1": "x"}).$_call("format",{"0":$,"1":"L"}) & "."'
@@ -189,7 +189,7 @@ def _closes(pieces: list[str], place: int) -> bool:
     return next((piece for piece in pieces[place:] if not piece.isspace()), ")") == ")"
 
 
-# The parts of a JSONata expression, with regular expressions told from divisions.
+# A JSONata tokenizer, which distinguishes regular expressions from divisions.
 
 
 def _pattern(expression: str, start: int) -> str:
@@ -211,13 +211,13 @@ def _pattern(expression: str, start: int) -> str:
 
 
 class Token(NamedTuple):
-    """A part of an expression; comments are none.
+    """A token of an expression. Comments are skipped.
 
     Attributes:
-        text: How it is written.
-        start: Where it stands.
+        text: Its source text.
+        start: Its offset.
         is_pattern: Whether it is a regular expression.
-        after_value: Whether a value stands before it.
+        after_value: Whether it follows a value.
     """
 
     text: str
@@ -227,7 +227,6 @@ class Token(NamedTuple):
 
 
 def tokens(expression: str) -> Iterator[Token]:
-    """Yield the parts of an expression."""
     is_value, place = False, 0
     while found := _TOKEN.search(expression, place):
         start = found.start()
@@ -244,7 +243,7 @@ def tokens(expression: str) -> Iterator[Token]:
 
 
 def replaced(expression: str, changes: Iterable[tuple[Token, str]]) -> str:
-    """Return an expression with other texts in the places of some of its parts, in order."""
+    """Return an expression with some tokens replaced. The changes must be in source order."""
     parts, place = list[str](), 0
     for token, text in changes:
         parts += [expression[place : token.start], text]
@@ -252,7 +251,7 @@ def replaced(expression: str, changes: Iterable[tuple[Token, str]]) -> str:
     return "".join(parts) + expression[place:]
 
 
-# Functions of jsonata.js that the library gives otherwise, or not at all.
+# Functions of jsonata.js that the library lacks or implements differently.
 
 
 def _of_given(function: Callable[[Any], Any]) -> Callable[[dict[str, Any]], dict[str, Any]]:
@@ -260,21 +259,20 @@ def _of_given(function: Callable[[Any], Any]) -> Callable[[dict[str, Any]], dict
 
 
 def register_functions(expression: Any) -> None:
-    """Give a compiled expression the functions, as `jsonata_rewriting` calls them."""
+    """Register the functions that `rewritten` expressions call."""
     for name, function in FUNCTIONS.items():
         expression.register(f"_{name}", _of_given(function))
-    expression.register("clone", lambda value, *_: _clone(value))  # where it stands without a call
+    expression.register("clone", lambda value, *_: _clone(value))  # for use as a value
     expression.register_override("random", lambda *_: random.random())  # noqa: S311 - as there
 
 
-# ``$number`` of texts that jsonata.js takes for none: ``" 5"``, ``.5``, ``5.``, ``+5``.
-#
-# The library reads them. A function of ours that does not is several times slower, so it is asked
-# only for a message with such a text where the expression names a path: ``$number(payload.value)``.
+# The library's ``$number`` accepts strings that jsonata.js rejects: ``" 5"``, ``.5``, ``5.``,
+# ``+5``. The strict replacement is several times slower, so it is used only when a message has such
+# a string at a path that the expression converts: ``$number(payload.value)``.
 
 
 def with_numerals(text: str, compile: Callable[[str], Callable[..., Any]]) -> Callable[..., Any]:
-    """Return the evaluation of an expression, exact where ``$number`` reads texts of a message."""
+    """Return an evaluator whose ``$number`` is strict for strings in the message."""
     quick, exact = compile(text), list[Callable[..., Any]]()
     paths = [path.split(".") for path in _OF_PATH.findall(text)]
     if not paths:
@@ -300,11 +298,9 @@ def _exact(text: str) -> str:
     return replaced(text, ((call, "$numeral") for call in calls))
 
 
-# Regular expressions in JSONata as JavaScript reads them.
-#
-# The library has those of Rust, whose ``\w`` takes all letters of the world and which know neither
-# look-around nor references back. Most patterns are written in its form; those that it cannot have
-# become functions that find their matches by `js.regex`, which JSONata takes as well.
+# The library uses Rust's regular expressions, whose ``\w`` matches all Unicode letters, and which
+# have no lookaround or backreferences. Most JavaScript patterns are translated. The others become
+# matcher functions that use `js.regex`, which JSONata also accepts.
 
 
 def with_patterns(expression: str) -> str:
@@ -346,7 +342,7 @@ def with_patterns(expression: str) -> str:
 
 
 def _may_be_empty(pattern: re.Pattern[str]) -> bool:
-    """Tell whether a pattern finds nothing at all somewhere, which the library goes on after."""
+    """Return whether a pattern can match an empty string, after which the library continues."""
     return any(not found[0] for text in ("", "a b") for found in pattern.finditer(text))
 
 
@@ -357,7 +353,7 @@ def _in_rust(source: str) -> str:
 
 
 def _matches(source: str, flags: str, text: str) -> list[dict[str, Any]]:
-    """Return the matches in a text, up to the second one that is empty: there others are stuck."""
+    """Return the matches in a string, up to a repeated empty match, which makes no progress."""
     pattern = compile_regex(source, ignore_case="i" in flags, several_lines="m" in flags)
     matches, place = list[dict[str, Any]](), 0
     while found := pattern.search(text, place):
@@ -374,7 +370,7 @@ def _stuck() -> None:
 
 
 def _pieces(given: dict[str, Any]) -> list[str]:
-    """Return what stands between matches, as ``$split`` does."""
+    """Return the substrings between matches, as ``$split`` does."""
     text, most, place = given["text"], given.get("most"), 0
     pieces = list[str]()
     for found in given["found"]:
@@ -385,20 +381,18 @@ def _pieces(given: dict[str, Any]) -> list[str]:
 
 
 def register_patterns(expression: Any) -> None:
-    """Give a compiled expression what `with_patterns` writes."""
+    """Register the functions that `with_patterns` expressions call."""
     expression.register("_matches", _matches)
     expression.register("_pieces", _pieces)
     expression.register("_stuck", _stuck)
 
 
-# Where ``..`` may stand in JSONata: between two items of a list that is written out.
-#
-# The library takes ranges everywhere, jsonata.js does not: ``a[0..1]`` is an error there, and
-# ``a[[0..1]]`` what was meant.
+# jsonata.js allows ``..`` only in a list constructor, but the library allows it anywhere. So
+# ``a[0..1]`` must be an error, and ``a[[0..1]]`` is the valid form.
 
 
 def wrong_range(expression: str) -> str:
-    """Return what jsonata.js says of the first ``..`` that stands where it may not; else nothing.
+    """Return the jsonata.js error for the first misplaced ``..``, or an empty string.
 
     >>> wrong_range("a[0..1]"), wrong_range("a[[0..1]]"), wrong_range("x in [1..3, 5..7]")
     ('S0202: Expected "]", got ".."', '', '')

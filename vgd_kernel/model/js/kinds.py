@@ -1,7 +1,7 @@
-"""Values of JavaScript that JSON has no form for, as they stand in messages between function nodes.
+"""Python representations of JavaScript values that have no JSON form, for use in messages.
 
-A function node may send a Map, a BigInt or a function. Other nodes see of them what they see in
-Node-RED: a Map is an object without properties, a typed array one with its indices as keys.
+A function node may send a Map, a BigInt, an Error or a function. Other nodes see them as in
+Node-RED: a Map is an object without properties, and a typed array has its indices as keys.
 """
 
 from __future__ import annotations
@@ -15,37 +15,35 @@ from vgd_kernel.model.message import UNDEFINED, clone_value
 
 
 class BigInt(int):
-    """A whole number of any size; JSON refuses it."""
+    """An integer of any size, which ``JSON.stringify`` rejects."""
 
     __slots__ = ()
 
     def __deepcopy__(self, memo: dict[int, Any]) -> BigInt:
-        """Return it, for it does not change."""
         return self
 
 
 class Lent:
-    """Something that stays in its isolate: a class, a promise, a function, a symbol.
+    """A handle to a value that stays in its isolate: a class, promise, function or symbol.
 
     Attributes:
-        number: What the isolate knows it by.
-        text: What ``String(value)`` gives.
+        number: Its ID in the isolate.
+        text: The result of ``String(value)``.
     """
 
     __slots__ = ("__weakref__", "number", "text")
 
     def __init__(self, number: int, let_go: Callable[[int], object], text: str = "") -> None:
-        """Hold a number; it is let go of when nothing holds this object any more."""
+        """``let_go`` is called with the number when this object is garbage collected."""
         self.number = number
         self.text = text
         finalize(self, let_go, number).atexit = False
 
     def __str__(self) -> str:
-        """Return the text."""
         return self.text
 
     def __deepcopy__(self, memo: dict[int, Any]) -> Lent:
-        """Return it: Node-RED shares what cannot be copied."""
+        """Return the same object, because Node-RED shares what cannot be copied."""
         return self
 
 
@@ -61,11 +59,7 @@ class FunctionValue(Lent):
     __slots__ = ()
 
     def __call__(self, *_given: Any) -> NoReturn:
-        """Refuse: it runs in function nodes alone.
-
-        Raises:
-            ThrownError: Always.
-        """
+        """Raise a `ThrownError`, because only function nodes can call it."""
         raise ThrownError(
             "A JavaScript function in a message can only be called from a function node. Call it "
             "there and send its return value",
@@ -74,20 +68,19 @@ class FunctionValue(Lent):
 
 
 class ObjectValue(dict[str, Any]):
-    """An object that is more than its properties, which stand in the dict.
+    """An object with internal state besides its properties, which are the dict's items.
 
     Attributes:
         kind: ``map``, ``set``, ``regexp``, ``instance`` (of a class) or a typed array's name.
-        held: Of a map its pairs, of a set its items, of a regular expression source and flags.
-        name: Of the class of an instance.
-        lent: The class of an instance, or the object itself where it cannot be copied.
-        is_whole: Whether it is the object itself.
+        held: The pairs of a map, the items of a set, or the source and flags of a regexp.
+        name: The class name of an instance.
+        lent: The class of an instance, or the object itself if it cannot be copied.
+        is_whole: Whether ``lent`` is the object itself.
     """
 
     def __init__(
         self, kind: str, *, name: str = "", lent: Lent | None = None, is_whole: bool = False
     ) -> None:
-        """Start without content."""
         super().__init__()
         self.kind = kind
         self.held: list[Any] = []
@@ -104,7 +97,6 @@ class ObjectValue(dict[str, Any]):
 
     @property
     def is_array(self) -> bool:
-        """Tell whether it is a typed array."""
         return self.kind.endswith("Array")
 
     def __deepcopy__(self, memo: dict[int, Any]) -> ObjectValue:
@@ -122,7 +114,7 @@ class ObjectValue(dict[str, Any]):
         return len(self) if name == "length" and self.is_array else UNDEFINED
 
     def text(self) -> str | None:
-        """Return what ``String(value)`` gives; None when it is that of any object."""
+        """Return ``String(value)``, or None if that is ``[object Object]``."""
         if self.kind == "regexp":
             return f"/{self.held[0]}/{self.held[1]}"
         return {"map": "[object Map]", "set": "[object Set]"}.get(self.kind)

@@ -1,4 +1,4 @@
-"""Calls of the libraries that Node-RED's own nodes use: js-yaml, sax and moment."""
+"""Calls the JavaScript libraries that Node-RED's core nodes use: js-yaml, sax and moment."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SERVICES_GROUP = "vgd.services"
 
 
 def engine_for(service: FindService, protocol: type[Any]) -> Any:
-    """Return an engine of JavaScript: the run's, else that of the process.
+    """Return the run's JavaScript engine, or else that of the process.
 
     So parsers, dates and modules also work in a run that ``engine.start`` began without services.
     """
@@ -27,7 +27,7 @@ def engine_for(service: FindService, protocol: type[Any]) -> Any:
 
 
 def process_engine(protocol: type[Any]) -> Any:
-    """Return an engine of JavaScript for code that belongs to no run."""
+    """Return a JavaScript engine for code that belongs to no run."""
     for point in entry_points(group=SERVICES_GROUP, name="builtin"):
         return point.load()()[protocol]
     raise PlatformError("No JavaScript engine is registered. Reinstall visualgriddev.")

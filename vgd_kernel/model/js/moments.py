@@ -1,4 +1,4 @@
-"""Dates by moment.js, which Node-RED's typed input ``date`` and JSONata's ``$moment`` use."""
+"""Wraps moment.js, which Node-RED's typed input ``date`` and JSONata's ``$moment`` use."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ _EPOCH = datetime.datetime.fromtimestamp(0, datetime.UTC)
 
 @dataclass(eq=False, slots=True)
 class Moment:
-    """An object of moment.js; its methods change it in place.
+    """A moment.js object. Its methods change it in place.
 
     Attributes:
-        state: All that the library needs to make it again.
+        state: The data from which the library recreates it.
     """
 
     state: dict[str, Any]
@@ -40,7 +40,6 @@ class MomentLibrary:
     """moment.js with its zones and languages, on the clock of a run."""
 
     def __init__(self, ctx: Context) -> None:
-        """Take the clock; the library is loaded for the first call."""
         self._ctx = ctx
         self._call = library(ctx, "moment")
 

@@ -16,10 +16,10 @@ from vgd_kernel.model.js.values import is_number, to_text, truthy
 from vgd_kernel.model.message import UNDEFINED, Message
 
 LookUp = Callable[[str], Any]
-"""Gives the value of a name that the message does not have; UNDEFINED when there is none."""
+"""Returns the value of a name that is not in the message, or UNDEFINED."""
 
 Write = Callable[[str, Any], str]
-"""Gives the text for a variable, from its name and its value."""
+"""Returns the text for a variable, given its name and value."""
 
 _Stack = tuple[Any, ...]
 _Part = Callable[[_Stack], str]
@@ -37,7 +37,7 @@ _JSON = str.maketrans(
 
 _SPECIAL = re.compile("[&<>\"'/`=]")
 _SAFE = 2**53
-"""Below it whole numbers read the same in JavaScript."""
+"""Smaller integers are formatted the same way in JavaScript."""
 
 Token = tuple[str, str]
 """Kind and value: ``text``; ``name`` and ``&`` (unescaped); ``#``, ``^`` and ``/`` of a section."""
@@ -54,17 +54,17 @@ def compile_template(
     escape: bool = True,
     write: Write | None = None,
 ) -> Callable[[Message], str]:
-    """Return the closure that renders a template.
+    """Return a function that renders a template.
 
     Args:
         text: The template.
-        look_up: Asked for names that are not in the message.
-        json: Escape line breaks and backslashes of texts, so that they may stand in JSON texts.
-        escape: ``{{name}}`` is escaped for HTML; without it, it is the same as ``{{{name}}}``.
-        write: Writes variables, in place of JavaScript's rules and of escaping.
+        look_up: Resolves names that are not in the message.
+        json: Escape line breaks and backslashes, so that values can be used in JSON strings.
+        escape: Escape ``{{name}}`` for HTML. If False, it is the same as ``{{{name}}}``.
+        write: Formats variables, instead of JavaScript's rules and escaping.
 
     Raises:
-        ExpressionError: A tag or section is not closed; says which.
+        ExpressionError: A tag or section is not closed.
     """
     tokens = tuple(tokenize(text))
     if not escape:
@@ -84,7 +84,7 @@ def compile_template(
 
 
 def _flat(tokens: Sequence[Token], variables: tuple[_Part, ...]) -> Callable[[Message], str]:
-    """Return the closure of a template without sections: its texts stand in one pattern."""
+    """Return the renderer of a template without sections, which uses one format string."""
     texts = (text.replace("%", "%%") if kind == "text" else "%s" for kind, text in tokens)
     pattern = "".join(texts)
 
@@ -96,7 +96,7 @@ def _flat(tokens: Sequence[Token], variables: tuple[_Part, ...]) -> Callable[[Me
 
 
 def _one_variable(tokens: Sequence[Token], place: int, variable: _Part) -> Callable[[Message], str]:
-    """Return the closure of the most common template: a text with one name in it."""
+    """Return the renderer of the most common template: text with a single variable."""
     before, after = (
         "".join(text for _, text in side) for side in (tokens[:place], tokens[place + 1 :])
     )
@@ -187,7 +187,7 @@ def _variable(name: str, look_up: LookUp, *, html: bool, json: bool) -> _Part:
             if type(found) is not dict:
                 break
             found = found.get(key)
-        else:  # most often: a short text or number of the message
+        else:  # the common case: a short string or number in the message
             kind = type(found)
             if kind is int and -_SAFE < found < _SAFE:
                 return str(found)
@@ -226,10 +226,8 @@ def _section(
     return otherwise if inverted else section
 
 
-# Reads a mustache template into tokens, with mustache.js's rules for lines and its error texts.
-#
-# A tag that stands alone on its line takes the line with it. Source: mustache.js 4,
-# ``parseTemplate``.
+# The tokenizer, with the whitespace rules and error messages of ``parseTemplate`` in mustache.js 4.
+# A tag that is alone on its line removes that line.
 
 
 class _Tags:
@@ -247,7 +245,7 @@ class _Reader:
         self.position = 0
         self.tags = _Tags("{{", "}}")
         self.tokens: list[Token | None] = []
-        self.spaces: list[int] = []  # places of the white tokens of this line
+        self.spaces: list[int] = []  # indexes of this line's whitespace tokens
         self.has_tag = self.has_other = False
         self.sections: list[str] = []
         self.has_partial = False
@@ -316,7 +314,7 @@ class _Reader:
         self.note(kind, value, start)
 
     def note(self, kind: str, value: str, start: int) -> None:
-        """Keep what a tag changes: open sections, the tags themselves."""
+        """Apply the effect of a tag on the open sections and the delimiters."""
         if kind in ("#", "^"):
             self.sections.append(value)
         elif kind == "/":
@@ -341,7 +339,7 @@ def _error(text: str) -> ExpressionError:
 
 
 def _joined(tokens: list[Token | None]) -> list[Token]:
-    """Return the tokens with the characters of each text as one, without comments."""
+    """Merge adjacent text tokens and drop comments."""
     found: list[Token] = []
     for token in tokens:
         if token is None or token[0] in "!=":

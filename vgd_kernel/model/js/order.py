@@ -12,16 +12,19 @@ from typing import Any
 from vgd_kernel.model.error_value import ErrorValue
 
 _DIGITS = 10
-"""An index is below 2**32."""
+"""The maximum length of an array index, which is below 2**32."""
 
 
 def has_indices(keys: Iterable[str]) -> bool:
-    """Tell whether there is a whole number among the keys of an object."""
+    """Return whether any key of an object is an integer."""
     return any(map(str.isdecimal, keys))
 
 
 def in_order(value: Mapping[Any, Any]) -> Mapping[Any, Any]:
-    """Return an object with the keys that JavaScript lists, in order; usually the same one.
+    """Return an object's enumerable properties in JavaScript's order; usually the same object.
+
+    Array indices come first in ascending order, then the other keys in insertion order (ECMAScript
+    2024, section 10.1.11).
 
     >>> list(in_order({"b": 1, "10": 2, "2": 3, "02": 4}))
     ['2', '10', 'b', '02']

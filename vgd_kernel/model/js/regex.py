@@ -1,4 +1,4 @@
-"""JavaScript's regular expressions and replacement texts, carried out by Python's `re`."""
+"""Translates JavaScript's regular expressions and replacement strings for Python's `re`."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _REASONS = {
     "missing group name": "Invalid capture group name",
     "bad character in group name": "Invalid capture group name",
 }
-"""What V8 says (right) where Python says what stands on the left."""
+"""Maps Python's error messages to V8's."""
 
 _REPLACEMENT = re.compile(r"\$(\$|&|`|'|[0-9]{1,2}|<[^>]*>)")
 
@@ -58,7 +58,7 @@ def _escape(character: str) -> str:
 
 
 def _translate_class(source: str, start: int) -> tuple[str, int]:
-    """Return Python's form of the class that opens at ``start``, and the position behind it."""
+    """Translate the character class at ``start``, and return it with its end offset."""
     if source.startswith("[^]", start):
         return r"[\s\S]", start + 3
     if source.startswith("[]", start):
@@ -143,16 +143,16 @@ def translate(source: str, *, several_lines: bool = False) -> str:
 def compile_regex(
     source: str, *, ignore_case: bool = False, several_lines: bool = False, flags: str = ""
 ) -> re.Pattern[str]:
-    """Return a compiled JavaScript pattern.
+    """Compile a JavaScript pattern.
 
     Args:
         source: The pattern.
-        ignore_case: Letters of either case match.
-        several_lines: Every line has its begin and end, not only the text.
-        flags: Further flags, for the text of an error.
+        ignore_case: Match case-insensitively.
+        several_lines: ``^`` and ``$`` match at every line.
+        flags: Further flags, for error messages.
 
     Raises:
-        ThrownError: The pattern is wrong; says why, in V8's words.
+        ThrownError: The pattern is invalid. The message is V8's.
     """
     try:
         pattern = translate(source, several_lines=several_lines)
@@ -171,7 +171,7 @@ def compile_regex(
 
 
 def _compiled(pattern: str, flags: int) -> re.Pattern[str]:
-    """Compile; Python's own look-behind has one length, JavaScript's any."""
+    """Compile a pattern, using `regex` for variable-length lookbehind, which `re` lacks."""
     try:
         return re.compile(pattern, flags)
     except re.error as error:
@@ -187,7 +187,7 @@ def _compiled(pattern: str, flags: int) -> re.Pattern[str]:
 
 
 def replacer(text: str) -> Callable[[re.Match[str]], str]:
-    """Return what replaces a match by JavaScript's replacement text (``$1``, ``$&``, ``$$``)."""
+    """Return a function that expands a JavaScript replacement string (``$1``, ``$&``, ``$$``)."""
     if "$" not in text:
         return lambda match: text
 

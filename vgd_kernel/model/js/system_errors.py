@@ -1,4 +1,4 @@
-"""Errors of the operating system in the words of Node.js."""
+"""Node.js's codes and messages for operating system and certificate errors."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ _CERTIFICATES = {
     21: ("UNABLE_TO_VERIFY_LEAF_SIGNATURE", "unable to verify the first certificate"),
 }
 _ADVICE = "if the root CA is installed locally, try running Node.js with --use-system-ca"
-"""What Node.js adds to all but the first; flows compare texts."""
+"""Node.js appends this to all but the first message, and flows compare the messages."""
 
 
 def described(error: OSError) -> tuple[str, str]:
-    """Return the name of an error and its words.
+    """Return the code and the message of an OS error.
 
     >>> described(FileNotFoundError(errno.ENOENT, ""))
     ('ENOENT', 'no such file or directory')
@@ -40,9 +40,9 @@ def described(error: OSError) -> tuple[str, str]:
 
 
 def certificate_fault(number: int) -> tuple[str, str | None]:
-    """Return code and words for OpenSSL's number of what is wrong with a certificate.
+    """Return the code and the message for an OpenSSL certificate verification error.
 
-    The words are None where Node.js writes them for each case.
+    The message is None where Node.js builds it from the details.
 
     >>> certificate_fault(10)
     ('CERT_HAS_EXPIRED', 'certificate has expired')

@@ -1,7 +1,7 @@
-"""Texts by UTF-16 code units, as JavaScript counts and cuts them.
+"""JavaScript's string handling: UTF-16 code units, URI decoding and Base64.
 
-A character beyond U+FFFF is two units there, so a text that is cut at a fixed length may be cut
-through the middle of one; each half is then a lone surrogate.
+A character beyond U+FFFF is two code units, so cutting a string at a fixed length can split it into
+two lone surrogates.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _CONTROL = re.compile(rb"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]")
 
 
 def code_units(text: str) -> str:
-    """Return a text with one character per code unit: pairs of surrogates for large characters.
+    """Return a string with one character per UTF-16 code unit.
 
     >>> len(code_units("a\U0001f600"))
     3
@@ -34,7 +34,7 @@ def _pair(character: str) -> str:
 
 
 def from_code_units(units: str) -> str:
-    """Return the text of code units; a half without its other half stays.
+    """Combine the surrogate pairs in a string. Lone surrogates are left as they are.
 
     >>> from_code_units(code_units("a\U0001f600")) == "a\U0001f600"
     True
@@ -59,7 +59,7 @@ def decode_component(text: str) -> str | None:
 
 
 def from_base64(text: str) -> bytes:
-    r"""Return ``Buffer.from(text, "base64")``: what is no Base64 is left out, and half a byte.
+    r"""Return ``Buffer.from(text, "base64")``, ignoring invalid characters and a partial byte.
 
     >>> from_base64("aGk"), from_base64("a-_b="), from_base64("!!x")
     (b'hi', b'k\xef\xdb', b'')
@@ -69,9 +69,9 @@ def from_base64(text: str) -> bytes:
 
 
 def readable(data: bytes) -> str | None:
-    """Return the text of bytes, None where Node-RED takes them for binary data.
+    """Decode bytes, or return None if Node-RED treats them as binary data.
 
-    That is what is not UTF-8, and what has control characters other than tabs and line breaks.
+    Binary data is invalid UTF-8, or has control characters other than tabs and line breaks.
     """
     if _CONTROL.search(data):
         return None

@@ -1,9 +1,9 @@
-"""JavaScript's rules for values: what is true, equal, smaller, a number, a text.
+"""JavaScript's rules for truthiness, comparison, key order and conversion of values.
 
-Node-RED's nodes decide by these rules, so flows made there decide the same here. The mapping of
-values: undefined is ``UNDEFINED``, null is None, a Buffer is bytes, a Date an aware ``datetime``.
-Single values of NumPy and pandas are what they are called there: ``np.int64(3)`` is a number.
-Source: ECMAScript 2024, sections 7.1 (conversion) and 7.2 (comparison).
+Node-RED's nodes follow these rules, so imported flows behave the same here. undefined is
+``UNDEFINED``, null is None, a Buffer is bytes, and a Date is an aware ``datetime``. NumPy and
+pandas scalars count as their Python equivalents, so ``np.int64(3)`` is a number. Source: ECMAScript
+2024, sections 7.1 (conversion) and 7.2 (comparison).
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _INDEXED = (str, list, tuple, bytes, bytearray)
 
 
 def truthy(value: Any) -> bool:
-    """Tell whether JavaScript takes a value for true: empty lists and objects are."""
+    """Return whether a value is truthy in JavaScript. Empty lists and objects are."""
     if value is None or value is UNDEFINED:
         return False
     if isinstance(value, (bool, int, str)):
@@ -74,21 +74,21 @@ def type_name(value: Any) -> TypeName:
 
 
 def is_number(value: Any) -> bool:
-    """Tell whether a value is a JavaScript number (a boolean is none)."""
+    """Return whether a value is a JavaScript number. Booleans are not."""
     if isinstance(value, (int, float)):
         return not isinstance(value, bool)
     return type(value).__module__ == "numpy" and type_name(value) == "number"
 
 
 def whole(number: float) -> int | float:
-    """Return a whole float as an int, as JavaScript writes it; others unchanged."""
+    """Return an integral float as an int, as JavaScript prints it, and other numbers unchanged."""
     if isinstance(number, float) and number.is_integer() and abs(number) < _SAFE:
         return int(number)
     return number
 
 
 def to_number(value: Any) -> int | float:
-    """Return ``Number(value)``; what is no number is NaN.
+    """Return ``Number(value)``, which is NaN for a non-numeric value.
 
     >>> to_number(" 12.50 "), to_number(""), to_number("0x10"), to_number([7]), to_number("x")
     (12.5, 0, 16, 7, nan)
@@ -124,7 +124,7 @@ def parse_float(value: Any) -> float:
 
 
 def to_milliseconds(moment: datetime.datetime) -> int:
-    """Return milliseconds since the epoch; a moment without a zone is in local time."""
+    """Return milliseconds since the epoch. A naive datetime is in local time."""
     return math.floor(moment.timestamp() * 1000 + 1e-6)
 
 
@@ -215,7 +215,7 @@ def _careful_json(value: Any, indent: int | None = None) -> str:
     )
     try:
         text.encode()
-    except UnicodeEncodeError:  # half characters are escaped (ECMA-262, QuoteJSONString)
+    except UnicodeEncodeError:  # escape lone surrogates (ECMA-262, QuoteJSONString)
         text = _HALF.sub(lambda found: f"\\u{ord(found[0]):04x}", from_code_units(text))
     return _MARKED_NUMBER.sub(r"\1", text) if _MARK in text else text
 
@@ -224,7 +224,7 @@ _HALF = re.compile("[\ud800-\udfff]")
 
 
 _MARK = "\ufdd0"
-"""Stands around numbers that Python writes otherwise; no character, so no text has it."""
+"""Encloses numbers that Python formats differently. It is a noncharacter, so no text has it."""
 
 _MARKED_NUMBER = re.compile(f'"{_MARK}([-+.eE0-9]+){_MARK}"')
 
@@ -266,7 +266,7 @@ def _plain(value: Any, depth: int) -> Any:
 
 
 def _primitive(value: Any) -> Any:
-    """Return what an object compares as: a date its milliseconds, all others their text."""
+    """Return the primitive that a value is compared as. Objects become strings."""
     if value is None or value is UNDEFINED or isinstance(value, (bool, int, float, str)):
         return value
     own = own_value(value)
@@ -274,7 +274,7 @@ def _primitive(value: Any) -> Any:
 
 
 def _ordered(value: Any) -> Any:
-    """Return what a value is ordered by: a date by its milliseconds."""
+    """Return the primitive that a value is ordered by. Dates become milliseconds."""
     if isinstance(value, (int, float, str)):
         return value
     own = own_value(value)
@@ -323,9 +323,6 @@ def less(left: Any, right: Any) -> bool | None:
     if math.isnan(one) or math.isnan(two):
         return None
     return bool(one < two)
-
-
-# JavaScript's rules for objects: their keys, and their text where a text is asked for.
 
 
 def own_keys(value: Any) -> list[str]:

@@ -1,7 +1,7 @@
-"""YAML read by js-yaml 4, Node-RED's library, with its errors.
+"""Parses YAML with js-yaml 4, Node-RED's library, so that results and errors match.
 
-It is YAML 1.2 (``yes`` and ``on`` are texts, ``0o17`` a number) with merge keys, dates and binary.
-PyYAML reads 1.1, and takes longer.
+It reads YAML 1.2 (``yes`` and ``on`` are strings, ``0o17`` is a number) with merge keys, dates and
+binary. PyYAML reads 1.1 and is slower.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ _EPOCH = datetime.datetime.fromtimestamp(0, datetime.UTC)
 
 
 def yaml_reader(ctx: Context) -> Callable[[str], Any]:
-    """Return what gives the value of a YAML text with one document, UNDEFINED when there is none.
+    """Return a function that parses one YAML document, or returns UNDEFINED if there is none.
 
-    That raises `ExpressionError` for what is not YAML, and says where.
+    The function raises `ExpressionError` with the position of a syntax error.
     """
     load = library(ctx, "yaml")
     return lambda text: _untagged(load(text), [])

@@ -1,5 +1,5 @@
-"""What differs between two flows, and how two that grew from one become one again.
+"""Diffs and three-way merges of flows.
 
-The twin in the browser is `labextension/src/model/revisions`; the cases in
-`tests/web/fixtures/revisions` hold both to the same answers.
+The TypeScript counterpart is `labextension/src/model/revisions`. The cases in
+`tests/web/fixtures/revisions` test both.
 """

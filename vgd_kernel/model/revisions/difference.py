@@ -1,4 +1,4 @@
-"""What differs between two flows: entry by entry, field by field."""
+"""Computes the differences between two flows, by entry and by field."""
 
 from __future__ import annotations
 
@@ -28,7 +28,6 @@ class EntryNames:
     """Replaces ids by names. An id is added only to a name that several entries share."""
 
     def __init__(self, entries: Mapping[str, Mapping[str, Any]]) -> None:
-        """Take the entries by id; names are worked out when they are first needed."""
         self._entries = entries
 
     @cached_property
@@ -68,13 +67,7 @@ def _own_name(entry: Mapping[str, Any]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class FieldDifference:
-    """A field that is not the same.
-
-    Attributes:
-        field: Its name.
-        before: Its value before; `MISSING` when it was not there.
-        after: Its value after, likewise.
-    """
+    """A changed field. ``before`` or ``after`` is `MISSING` if the field was absent."""
 
     field: str
     before: Any
@@ -82,7 +75,7 @@ class FieldDifference:
 
     @property
     def lines(self) -> list[Line]:
-        """The lines of two texts when one of them has several; else empty."""
+        """The line diff, if both values are strings and one is multiline."""
         if not (isinstance(self.before, str) and isinstance(self.after, str)):
             return []
         if "\n" not in self.before + self.after:
@@ -98,19 +91,19 @@ class FieldDifference:
 
 
 LONGEST_TOLD = 120
-"""Characters of a value that are told in one line."""
+"""The number of characters of a value that one line shows."""
 
 
 @dataclass(frozen=True, slots=True)
 class EntryDifference:
-    """An entry that is not the same.
+    """An added, removed, changed or moved entry.
 
     Attributes:
-        id: Its id.
-        kind: ``moved`` when only its place or size differs.
-        type: Its node type (of after, when that differs too).
-        name: What a person calls it, its type when it has no name.
-        fields: What differs, in canonical order; empty for ``added`` and ``removed``.
+        id: Its ID.
+        kind: ``moved`` if only its position or size differs.
+        type: Its node type, or the new one if that changed.
+        name: Its name, or else its type.
+        fields: The changed fields in canonical order. Empty for ``added`` and ``removed``.
         names: The names of the entries of both flows, for the text form.
     """
 
@@ -122,13 +115,11 @@ class EntryDifference:
     names: EntryNames = dataclass_field(default=EntryNames({}), compare=False, repr=False)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the difference as JSON data."""
         fields = [field.to_json() for field in self.fields]
         about = {"id": self.id, "kind": self.kind, "type": self.type, "name": self.name}
         return {**about, "fields": fields}
 
     def __str__(self) -> str:
-        """Say what happened, a line per field."""
         signs = {"added": "+", "removed": "-", "changed": "~", "moved": ">"}
         name, type = self.names.of(self.id), self.names.in_field("type", self.type)
         head = f"{signs[self.kind]} {name if name.split(' (')[0] == type else f'{type} {name}'}"
@@ -153,10 +144,9 @@ def _short(value: Any) -> str:
 def differences(
     before: Iterable[Mapping[str, Any]], after: Iterable[Mapping[str, Any]]
 ) -> list[EntryDifference]:
-    """Return what differs between two flows.
+    """Return the differences between two flows, ignoring the order of entries.
 
-    Entries that are there after come in their order, then the removed ones in theirs. The order of
-    entries itself does not count.
+    Entries of the new flow come first, in its order, followed by the removed ones.
     """
     old = {entry["id"]: entry for entry in before}
     new = {entry["id"]: entry for entry in after}

@@ -1,4 +1,4 @@
-"""Texts line by line: what differs, and three of them merged."""
+"""Line-based diffs and three-way merges of strings."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from collections.abc import Sequence
 from typing import Literal
 
 Line = tuple[Literal[" ", "-", "+"], str]
-"""A line that stays, goes or comes."""
+"""An unchanged, removed or added line."""
 
 _CELLS = 1_000_000
-"""Largest table of the search; texts that differ more are told as removed and added whole."""
+"""The maximum size of the LCS table. A larger change is reported as a full replacement."""
 
 
 def line_difference(before: str, after: str) -> list[Line]:
-    """Return the lines of two texts: a longest common subsequence stays, removals stand first."""
+    """Return a line diff by longest common subsequence, with removals before additions."""
     old, new = before.split("\n"), after.split("\n")
     start = 0
     while start < min(len(old), len(new)) and old[start] == new[start]:
@@ -46,7 +46,7 @@ def _middle(old: Sequence[str], new: Sequence[str]) -> list[Line]:
 
 
 def _longest(old: Sequence[str], new: Sequence[str]) -> list[list[int]]:
-    """Return the length of the longest common subsequence of each two tails."""
+    """Return the length of the longest common subsequence of each pair of suffixes."""
     table = [[0] * (len(new) + 1) for _ in range(len(old) + 1)]
     for i in range(len(old) - 1, -1, -1):
         for j in range(len(new) - 1, -1, -1):

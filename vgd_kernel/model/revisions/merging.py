@@ -1,13 +1,12 @@
-"""Two flows that grew from one become one again: a three-way merge, field by field.
+"""The three-way merge of flows, field by field.
 
-What only one side changed is taken. Where both changed a field: lists of ids (wires, links, scopes,
-members of groups) and texts of several lines are merged inside; the rest is a conflict, in which
-the merged flow keeps ours. An entry that one side removed and the other changed stays, and is a
-conflict. Nothing in the result names an entry that is gone.
+A change on only one side is taken. If both sides changed a field, lists of IDs (wires, links,
+scopes, group members) and multiline strings are merged. Anything else is a conflict, in which the
+result keeps ours. An entry that one side removed and the other changed is kept, as a conflict.
+References to removed entries are dropped.
 
-Where an entry stands is one value, and no conflict: it changes nothing that the flow does, and to
-ask for every node that both moved would bury the questions that matter. Ours wins, since it is
-where the person who looks at the result put it.
+Position and size are merged as one value and never conflict, because they do not affect behavior
+and would bury the real conflicts. Ours wins, since the user who reviews the result chose it.
 """
 
 from __future__ import annotations
@@ -30,14 +29,14 @@ Entries = dict[str, Mapping[str, Any]]
 
 @dataclass(frozen=True, slots=True)
 class Conflict:
-    """What both sides changed differently.
+    """A field or entry that the two sides changed differently.
 
     Attributes:
-        id: Of the entry.
-        field: Name of the field; empty for the entry itself (one side removed it).
-        base: Value before both; `MISSING` when it was not there.
-        ours: Value of our side, likewise.
-        theirs: Value of their side, likewise.
+        id: The entry's ID.
+        field: The field name, or empty if one side removed the entry.
+        base: The original value, or `MISSING`.
+        ours: Our value, or `MISSING`.
+        theirs: Their value, or `MISSING`.
         names: The names of the entries, for the text form.
     """
 
@@ -55,7 +54,6 @@ class Conflict:
         return {"id": self.id, "field": self.field, **present}
 
     def __str__(self) -> str:
-        """Say what both sides have."""
         name = self.names.of(self.id)
         if self.field:
             ours, theirs = (self.names.in_field(self.field, it) for it in (self.ours, self.theirs))
@@ -66,12 +64,7 @@ class Conflict:
 
 @dataclass(frozen=True, slots=True)
 class Merged:
-    """A merged flow.
-
-    Attributes:
-        entries: Of the merged flow, ours in every conflict.
-        conflicts: What somebody has to decide.
-    """
+    """The merged entries, with our value in every conflict, and the conflicts to resolve."""
 
     entries: list[Entry]
     conflicts: list[Conflict]
@@ -82,7 +75,7 @@ def merge(
     ours: Iterable[Mapping[str, Any]],
     theirs: Iterable[Mapping[str, Any]],
 ) -> Merged:
-    """Merge two flows that grew from one."""
+    """Merge two flows that were derived from ``base``."""
     old, mine, other = ({entry["id"]: entry for entry in side} for side in (base, ours, theirs))
     conflicts: list[Conflict] = []
     merged: dict[str, Entry] = {}
@@ -99,7 +92,7 @@ def merge(
 def decide(
     entries: Iterable[Mapping[str, Any]], conflict: Conflict, side: Literal["ours", "theirs"]
 ) -> list[Entry]:
-    """Return a merged flow in which one side has its way in one conflict."""
+    """Return a merged flow with one conflict resolved in favor of one side."""
     value = conflict.ours if side == "ours" else conflict.theirs
     known = {entry["id"]: dict(entry) for entry in entries}
     if conflict.field == "":
@@ -115,7 +108,7 @@ def decide(
 
 
 def _order(mine: Entries, other: Entries) -> list[str]:
-    """Our order; what only they have comes after the entry that stands before it there."""
+    """Return our order of IDs, with each of their new entries after its predecessor."""
     order = list(mine)
     before = ""
     for id in other:
