@@ -6,7 +6,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 
 class TableSettings(BaseModel):
-    """When a chain of table nodes runs as one query, and with which resources."""
+    """Thresholds and resources for running a chain of table nodes as one query."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

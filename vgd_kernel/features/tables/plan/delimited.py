@@ -78,7 +78,7 @@ _NOT_TEXT = NULL_MARKERS | ERROR_MARKERS | {*TRUE, *FALSE}
 
 @dataclass(slots=True)
 class _Layout:
-    """How the rows of one file are written.
+    """The row format of one CSV file.
 
     Attributes:
         cells: The pattern of a filled cell, by column.

@@ -30,7 +30,7 @@ _KINDS = {
     "i": ("integer", "floating"), "f": ("integer", "floating"), "b": ("boolean",),
     "M": ("datetime", "date"), "m": ("timedelta",),
 }  # fmt: skip
-"""What ``infer_dtype`` may call the cells of a column, by the kind of its type."""
+"""The acceptable results of ``infer_dtype`` for a column, by its dtype's kind."""
 
 _LAYOUT = ("skiprows", "skipfooter", "header", "names")
 

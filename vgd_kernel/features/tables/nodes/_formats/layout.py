@@ -359,8 +359,8 @@ def find_footer(
         reading.notes.append(f"Skipped below the table: {rows_summary(certain)}.")
     if likely := [row for row, each in footer if each == "maybe note"]:
         reading.warnings.append(
-            f'Skipped below the table: {rows_summary(likely)}. Set "Footer rows" to confirm or change '
-            "this."
+            f'Skipped below the table: {rows_summary(likely)}. Set "Footer rows" to confirm or '
+            "change this."
         )
     return len(last) - end, verdict == "maybe total"
 

@@ -8,13 +8,13 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 from vgd_kernel.features.tables.nodes._helpers.arithmetic import (
     as_decimals,
     as_floats,
     clean_sum,
     float_math,
 )
+from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 
 
 def add_up(values: Any, groups: Any, running: bool = False) -> Any:
