@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from vgd_kernel.features.history.messages import _newest, _sought
+from vgd_kernel.features.history.messages import _lookups, _newest
 
 
 def part(id, started=0, state="succeeded"):
@@ -12,7 +12,7 @@ def part(id, started=0, state="succeeded"):
 def test_a_device_is_not_asked_for_the_messages_of_other_devices():
     copies = [SimpleNamespace(device=name) for name in ("", "a", "b", "b")]
     answers = [[part("central")], [part("a1")], [part("b1")], []]
-    central, a, _, b = (ids for _, ids in _sought(copies, answers))
+    central, a, _, b = (ids for _, ids in _lookups(copies, answers))
     assert (central, a, b) == (["a1", "b1", "central"], ["central"], ["b1", "central"])
 
 

@@ -71,8 +71,8 @@ class MessageHistory:
                 answers = _newest(answers, self._limits[name][1].runs)
             parts = [part for answer in answers for part in answer]
             if parts and len(copies) > 1:
-                sought = _sought(copies, answers)
-                others = (self._ask(copy, "history.find", ids=ids) for copy, ids in sought if ids)
+                lookups = _lookups(copies, answers)
+                others = (self._ask(copy, "history.find", ids=ids) for copy, ids in lookups if ids)
                 parts += [part for answer in await asyncio.gather(*others) for part in answer]
             with contextlib.suppress(VgdError):  # it was removed meanwhile, or the disk is full
                 limits, is_new = await self._limits_of(name)
@@ -109,7 +109,7 @@ class MessageHistory:
     def _store(self, name: str, parts: list[Json], limits: HistoryLimits) -> None:
         bodies: dict[str, Json] = {}
         for part in parts:
-            id = _address(part["id"])
+            id = _storage_id(part["id"])
             bodies[id] = _joined(bodies.get(id) or self._table.get(name, id), part)
         rows = [
             (id, _opened(body, []).summary() | {"name": name}, body) for id, body in bodies.items()
@@ -153,7 +153,7 @@ def _newest(answers: list[list[Json]], count: int) -> list[list[Json]]:
     return [[part for part in answer if part["id"] in ids] for answer in answers]
 
 
-def _sought(copies: list[Any], answers: list[list[Json]]) -> Iterator[tuple[Any, list[str]]]:
+def _lookups(copies: list[Any], answers: list[list[Json]]) -> Iterator[tuple[Any, list[str]]]:
     """Yield each replica with the messages that may have passed it; none passes two devices."""
     ids: defaultdict[str, set[str]] = defaultdict(set)
     for copy, parts in zip(copies, answers, strict=True):
@@ -165,7 +165,7 @@ def _sought(copies: list[Any], answers: list[list[Json]]) -> Iterator[tuple[Any,
         yield copy, sorted(central | (own if copy.device else of_devices))
 
 
-def _address(msgid: str) -> str:
+def _storage_id(msgid: str) -> str:
     """Return the id under which a message is stored; a flow may set any ``_msgid``."""
     is_plain = re.fullmatch(r"[\w-]{1,64}", msgid, re.ASCII)
     return msgid if is_plain else hashlib.sha256(msgid.encode(errors="replace")).hexdigest()[:16]

@@ -33,7 +33,7 @@ class RetryBody(Body):
     node: str = ""
 
 
-class _Viewing(VGDHandler):
+class _ViewHandler(VGDHandler):
     async def show(
         self,
         view: str,
@@ -88,7 +88,7 @@ class RunHistoryHandler(VGDHandler):
         self.answer(await (await self.platform())[JobHistories].entries(id, run))
 
 
-class RunEntryHandler(_Viewing):
+class RunEntryHandler(_ViewHandler):
     """``/jobs/{id}/runs/{run}/history/{entry}``."""
 
     @allowed("jobs:read", share="job")
@@ -107,7 +107,7 @@ class RunEntryHandler(_Viewing):
         self.answer({"id": entry, **described, "path": path, "retry": retry})
 
 
-class RunViewHandler(_Viewing):
+class RunViewHandler(_ViewHandler):
     """``/jobs/{id}/runs/{run}/history/{entry}/{view}``."""
 
     @allowed("jobs:read", share="job")
@@ -153,7 +153,7 @@ class MessageHistoryHandler(VGDHandler):
         self.answer({"entries": entries, "reason": "" if entries else reason})
 
 
-class MessageEntryHandler(_Viewing):
+class MessageEntryHandler(_ViewHandler):
     """``/deployments/{name}/recordings/{entry}``."""
 
     @allowed("deployments:read", share="deployment")
@@ -167,7 +167,7 @@ class MessageEntryHandler(_Viewing):
         self.answer({"id": entry, **described, "path": path})
 
 
-class MessageViewHandler(_Viewing):
+class MessageViewHandler(_ViewHandler):
     """``/deployments/{name}/recordings/{entry}/{view}``."""
 
     @allowed("deployments:read", share="deployment")

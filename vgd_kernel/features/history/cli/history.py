@@ -42,25 +42,25 @@ Json = dict[str, Any]
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
-    made = {verb: verbs.add_parser(verb, help=t, description=t) for verb, t in _VERBS.items()}
+    parsers = {verb: verbs.add_parser(verb, help=t, description=t) for verb, t in _VERBS.items()}
     for verb in ("show", "compare", "retry"):
-        made[verb].add_argument("job", metavar="JOB", help="ID or name")
-    made["compare"].add_argument("before", metavar="BEFORE", help="ID of the earlier run")
+        parsers[verb].add_argument("job", metavar="JOB", help="ID or name")
+    parsers["compare"].add_argument("before", metavar="BEFORE", help="ID of the earlier run")
     for verb, default in (("show", "last"), ("compare", "last"), ("retry", "last failed")):
         text = f"run ID (default: the {default} run)"
-        made[verb].add_argument("run_id", metavar="RUN", nargs="?", default="", help=text)
-    made["show"].add_argument(
+        parsers[verb].add_argument("run_id", metavar="RUN", nargs="?", default="", help=text)
+    parsers["show"].add_argument(
         "--flow", metavar="NUMBER", default="latest",
         help="flow number in a notebook, from 1 (default: the last failed flow, or the last)",
     )  # fmt: skip
-    made["retry"].add_argument(
+    parsers["retry"].add_argument(
         "--no-wait", action="store_true", help="do not wait for the run to finish"
     )
-    made["messages"].add_argument("name", metavar="NAME", help="name of the deployment")
-    made["messages"].add_argument("id", metavar="MESSAGE", nargs="?", help="message ID")
+    parsers["messages"].add_argument("name", metavar="NAME", help="name of the deployment")
+    parsers["messages"].add_argument("id", metavar="MESSAGE", nargs="?", help="message ID")
     for verb in ("show", "messages"):
-        made[verb].add_argument("--node", help="print the input and output of this node")
-    take_json(made.values())
+        parsers[verb].add_argument("--node", help="print the input and output of this node")
+    take_json(parsers.values())
 
 
 def run(arguments: argparse.Namespace) -> int:

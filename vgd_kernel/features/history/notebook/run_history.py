@@ -62,13 +62,13 @@ class RunHistory:
             raise FlowError("No node failed in this run. Specify the node that you want to see.")
         sides = self._view("messages", node=node)["inputs" if port is None else "outputs"]
         sides = [side for side in sides if port in (None, side["port"])]
-        kept = [each for side in sides for each in side["messages"]]
-        if len(kept) < (count := sum(side["count"] for side in sides)):
-            text = f"Only {len(kept):,} of {count:,} messages were kept; the last may be missing."
+        stored = [each for side in sides for each in side["messages"]]
+        if len(stored) < (count := sum(side["count"] for side in sides)):
+            text = f"Only {len(stored):,} of {count:,} messages were kept; the last may be missing."
             warnings.warn(text, stacklevel=2)
-        if omitted := next((each["omitted"] for each in kept if each["omitted"]), ""):
+        if omitted := next((each["omitted"] for each in stored if each["omitted"]), ""):
             warnings.warn(omitted, stacklevel=2)
-        return [lossless.read(each["msg"]) for each in kept]
+        return [lossless.read(each["msg"]) for each in stored]
 
     def input(self, node: str = "") -> Any:
         """Return the payload that a node failed on, or else its last recorded input payload."""
