@@ -23,7 +23,7 @@ from vgd_kernel.services.confinement.config import Place
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.contexts import ContextStores, FileKeeper
 from vgd_kernel.services.revisions import RevisionStore
-from vgd_kernel.services.run_record import FOLDER_VARIABLE
+from vgd_kernel.services.run_record import FOLDER_VARIABLE, HistoryFactory, RunHistory
 from vgd_kernel.services.secrets import ExternalSecrets, SecretStore
 from vgd_kernel.settings import (
     Settings,
@@ -36,7 +36,6 @@ from vgd_kernel.settings import (
 )
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.history.writer import HistoryWriter
     from vgd_kernel.services.moves import Move
     from vgd_kernel.system.sqlite import Sequencer
 
@@ -96,14 +95,13 @@ def open_revisions(settings: Settings | None = None) -> RevisionStore:
     return store
 
 
-def job_history(document: FlowDocument, registry: Registry) -> HistoryWriter | None:
+def job_history(document: FlowDocument, registry: Registry) -> RunHistory | None:
     """Return what stores the history of a flow, if this process works for the run of a job."""
     folder = whole_environment().get(FOLDER_VARIABLE)
     if not folder or not Path(folder).is_dir():
         return None
-    from vgd_kernel.services.history.writer import HistoryWriter
-
-    return HistoryWriter(Path(folder), document, registry)
+    create: HistoryFactory = runtime_services()[HistoryFactory]
+    return create(Path(folder), document, registry)
 
 
 async def start_run(
@@ -112,7 +110,7 @@ async def start_run(
     options: RunOptions | None = None,
     *,
     state: Path | None = None,
-    history: HistoryWriter | None = None,
+    history: RunHistory | None = None,
 ) -> Run:
     """Start a flow in this process with all services and the process's environment.
 

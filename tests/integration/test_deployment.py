@@ -14,8 +14,8 @@ from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.placement import Placement
+from vgd_kernel.services.cluster.card import read_cards
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.services.cluster.directory import read_cards
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

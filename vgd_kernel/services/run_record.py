@@ -4,20 +4,38 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from vgd_kernel.system.files import read_json_object
+
+if TYPE_CHECKING:
+    from vgd_kernel.engine import RunOptions
+    from vgd_kernel.model.flow import FlowDocument
+    from vgd_kernel.model.registry import Registry
 
 RECORD = "run.json"
 """What ran, with which parameters, and what came of it."""
 
 
 HISTORY = ".history"
-"""The folder, in that of a run, with what each node of its flows did; see `services.history`."""
+"""The folder, in that of a run, with what each node of its flows did."""
 
 
 FOLDER_VARIABLE = "VGD_RUN_FOLDER"
 """Environment variable that tells the processes of a run its folder."""
+
+
+class RunHistory(Protocol):
+    """Stores what each node of a flow does in the folder of a job's run."""
+
+    def added_to(self, options: RunOptions) -> RunOptions:
+        """Return options with which a run is recorded."""
+
+
+class HistoryFactory(Protocol):
+    """The service that creates a `RunHistory`; the jobs feature provides it."""
+
+    def __call__(self, folder: Path, document: FlowDocument, registry: Registry) -> RunHistory: ...
 
 
 def write_record(folder: Path, record: dict[str, Any]) -> None:

@@ -16,7 +16,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Started,
 )
 from vgd_kernel.features.deployments.planner import WORKERS_START
-from vgd_kernel.services.cluster.directory import CARD_KEY, unreserved
+from vgd_kernel.services.cluster.card import CARD_KEY, unreserved
 
 EDGE = card("edge", 1, gpu=1, site="hall")
 OWN = replace(card("local", 3), embedded=True)

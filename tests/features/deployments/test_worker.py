@@ -16,8 +16,8 @@ from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.cluster.addresses import local_address
-from vgd_kernel.services.cluster.card import WorkerCard, describe_labels
-from vgd_kernel.services.cluster.directory import dashboard_of, read_cards
+from vgd_kernel.services.cluster.card import WorkerCard, describe_labels, read_cards
+from vgd_kernel.services.cluster.directory import dashboard_of
 
 NOWHERE = f"tcp://127.0.0.1:{closed_port()}"
 

@@ -37,7 +37,7 @@ from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions, resolve_options
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.services import HeavyWork
-from vgd_kernel.services.cluster.membership import CARD_KEY
+from vgd_kernel.services.cluster.card import CARD_KEY
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.settings import identity_folder, process_environment, read_settings, secrets_folder
 from vgd_kernel.system.tasks import TaskSet

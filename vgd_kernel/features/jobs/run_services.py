@@ -14,6 +14,7 @@ from vgd_kernel.model.services import (
     NotebookRunner,
 )
 from vgd_kernel.services.late import Late
+from vgd_kernel.services.run_record import HistoryFactory, RunHistory
 from vgd_kernel.settings import (
     Settings,
     whole_environment,
@@ -22,6 +23,8 @@ from vgd_kernel.settings import (
 if TYPE_CHECKING:
     from vgd_kernel.features.jobs.running.notebooks import Notebooks
     from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
+    from vgd_kernel.model.flow import FlowDocument
+    from vgd_kernel.model.registry import Registry
     from vgd_kernel.services.client import Client
 
 FLOW_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.features.jobs.cli.flow_process")
@@ -34,7 +37,14 @@ def services(settings: Settings) -> dict[type, object]:
         NotebookRunner: Late(partial(_notebooks, settings.flows.heavy_workers)),
         JobStarter: Late(_server_jobs),
         Mailer: Late(partial(_mailer, settings)),
+        HistoryFactory: _history,
     }
+
+
+def _history(folder: Path, document: FlowDocument, registry: Registry) -> RunHistory:
+    from vgd_kernel.services.history.writer import HistoryWriter
+
+    return HistoryWriter(folder, document, registry)
 
 
 def _notebooks(at_once: int) -> Notebooks:

@@ -22,7 +22,7 @@ from vgd_kernel.features.serving.replicas import Replica
 from vgd_kernel.features.serving.rows import Outputs, Rows
 from vgd_kernel.features.serving.versions import Version
 from vgd_kernel.model.errors import VgdError, WorkerLostError
-from vgd_kernel.services.cluster.directory import unreserved
+from vgd_kernel.services.cluster.card import unreserved
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 
 _ADDRESS = "vgd_kernel.services.serving.dask_replicas"

@@ -3,9 +3,15 @@
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any, Self
+
+logger = logging.getLogger(__name__)
+
+CARD_KEY = "vgd"
+"""Key of the card in the Dask scheduler's information about a worker."""
 
 PROTOCOL = 4
 """The version of links and wires. Raising it cuts off all older workers: prefer a capability."""
@@ -152,3 +158,25 @@ class WorkerCard:
 def describe_labels(labels: Mapping[str, str]) -> str:
     """Format labels as ``key=value`` pairs, for messages."""
     return ", ".join(f"{key}={value}" for key, value in sorted(labels.items()))
+
+
+def read_cards(identity: Mapping[str, Any]) -> list[WorkerCard]:
+    """Return the cards in a scheduler's identity; plain Dask workers have none."""
+    cards = []
+    for worker in identity.get("workers", {}).values():
+        data = worker.get(CARD_KEY)
+        if data is None:
+            continue
+        try:
+            cards.append(WorkerCard.from_json(data))
+        except ValueError as error:
+            logger.warning(
+                "Worker %s sent an unreadable announcement: %s", worker.get("name"), error
+            )
+    return cards
+
+
+def unreserved(identity: Mapping[str, Any]) -> list[str]:
+    """Return the addresses of the workers that accept work without labels."""
+    workers = identity.get("workers", {}).items()
+    return [address for address, each in workers if not (each.get(CARD_KEY) or {}).get("reserved")]

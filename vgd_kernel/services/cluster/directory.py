@@ -8,9 +8,8 @@ import pickle
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Protocol
 
-from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.card import CARD_KEY, WorkerCard, read_cards
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.services.cluster.membership import CARD_KEY
 from vgd_kernel.services.security.reasons import tls_reason
 
 if TYPE_CHECKING:
@@ -127,25 +126,3 @@ def dashboard_of(scheduler: str, identity: Mapping[str, Any]) -> str:
     distributed = import_distributed()
     host = distributed.comm.get_address_host(scheduler)
     return str(distributed.utils.format_dashboard_link(host, port))
-
-
-def read_cards(identity: Mapping[str, Any]) -> list[WorkerCard]:
-    """Return the cards in a scheduler's identity; plain Dask workers have none."""
-    cards = []
-    for worker in identity.get("workers", {}).values():
-        data = worker.get(CARD_KEY)
-        if data is None:
-            continue
-        try:
-            cards.append(WorkerCard.from_json(data))
-        except ValueError as error:
-            logger.warning(
-                "Worker %s sent an unreadable announcement: %s", worker.get("name"), error
-            )
-    return cards
-
-
-def unreserved(identity: Mapping[str, Any]) -> list[str]:
-    """Return the addresses of the workers that accept work without labels."""
-    workers = identity.get("workers", {}).items()
-    return [address for address, each in workers if not (each.get(CARD_KEY) or {}).get("reserved")]

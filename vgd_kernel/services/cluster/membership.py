@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.card import CARD_KEY, WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.security.reasons import tls_reason
 from vgd_kernel.system.files import write_private
@@ -18,9 +18,6 @@ from vgd_kernel.system.http import LOOPBACK
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity
-
-CARD_KEY = "vgd"
-"""Key of the card in the Dask scheduler's information about a worker."""
 
 RETRY_S = 0.5
 """Pause between attempts to reach the scheduler."""

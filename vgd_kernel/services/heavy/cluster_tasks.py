@@ -331,7 +331,7 @@ async def _avoiding_reserved(client: Any) -> list[str]:
     Raises:
         PlatformError: All are reserved.
     """
-    from vgd_kernel.services.cluster.directory import unreserved
+    from vgd_kernel.services.cluster.card import unreserved
 
     asked_s, identity = _IDENTITIES.get(client, (0.0, None))
     if identity is None or time.monotonic() - asked_s > _IDENTITY_FRESH_S:
@@ -351,8 +351,7 @@ async def _labelled(client: Any, labels: Mapping[str, str]) -> list[str]:
     Raises:
         PlatformError: There is none.
     """
-    from vgd_kernel.services.cluster.card import describe_labels
-    from vgd_kernel.services.cluster.directory import read_cards
+    from vgd_kernel.services.cluster.card import describe_labels, read_cards
 
     until_s = time.monotonic() + PATIENCE_S
     while True:

@@ -9,15 +9,12 @@ from __future__ import annotations
 import asyncio
 import logging
 import sqlite3
-from collections.abc import Awaitable, Callable, Collection, Mapping
-from typing import TYPE_CHECKING, Any
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from typing import Any, Literal, Protocol
 
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.system.tasks import TaskSet
-
-if TYPE_CHECKING:
-    from vgd_kernel.services.mesh.node import Mesh
 
 TOPIC = "tables"
 
@@ -175,7 +172,19 @@ def problems_of(
     return problems
 
 
-def share_tables(tables: TableFile, mesh: Mesh | None) -> Syncing:
+class Peers(Protocol):
+    """The part of the deployments feature's ``Mesh`` through which workers exchange changes."""
+
+    def members(self, role: Literal["worker"]) -> Sequence[Any]: ...
+
+    def handle(
+        self, topic: str, answer: Callable[..., Awaitable[Any]], *, roles: list[Literal["worker"]]
+    ) -> None: ...
+
+    async def request(self, member: str, topic: str, body: Any) -> Any: ...
+
+
+def share_tables(tables: TableFile, mesh: Peers | None) -> Syncing:
     """Answer other workers from now on; return what asks them while it runs."""
 
     async def reply(_: object, asked: Any) -> Any:

@@ -123,7 +123,7 @@ def _choose_workers(
     Raises:
         TargetError: There are only older ones, and they cannot run it correctly.
     """
-    from vgd_kernel.services.cluster.directory import read_cards
+    from vgd_kernel.services.cluster.card import read_cards
 
     declared = read_cards(client.sync(client.scheduler.identity))
     labels = placement.labels
