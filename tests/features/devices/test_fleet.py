@@ -196,7 +196,7 @@ async def test_a_device_that_returns_before_its_loss_is_noticed_is_no_clone(flee
     stale._channel.reader.feed_eof = stale._channel.reader.set_exception = lambda *error: None
     await fleet.halt("a")
     assert not stale.is_lost
-    stale.is_busy, stale._pulse_s = False, 0.0
+    stale.is_busy, stale._heartbeat_s = False, 0.0
     fleet.boot("a")
     await until(lambda: stale.is_lost)
     del stale._channel.reader.feed_eof

@@ -84,5 +84,5 @@ async def test_the_member_with_the_least_latency_relays(tmp_path, monkeypatch):
 async def test_a_beginning_that_was_overtaken_on_another_path_is_ignored(tmp_path):
     async with two_workers(tmp_path, []) as scene:
         for route, attempt in ((b"direct", 3), (b"relayed", 2)):
-            scene.far._hear([route, write(Open(1, "other", "0.0", 1, "sender", attempt))])
+            scene.far._on_frames([route, write(Open(1, "other", "0.0", 1, "sender", attempt))])
         assert scene.far._opened["other", "0.0"][0] == b"direct"

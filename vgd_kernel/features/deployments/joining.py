@@ -182,18 +182,16 @@ async def join(
     # named after the hardware, so that clones of a disk with an unfinished join share no key
     pending = folder / f"pending-{fingerprint_of(folder / digest.decode())}.pem"
     if (folder / KEY).exists() and not pending.exists():
-        identity = Identity(folder)
-        if identity.role == "server":
+        own = Identity(folder)
+        if own.role == "server":
             raise PlatformError(
-                f"{folder} already contains the identity of the {identity.peer}. Set VGD_IDENTITY to "
+                f"{folder} already contains the identity of the {own.peer}. Set VGD_IDENTITY to "
                 "another folder."
             )
         is_same = (folder / JOINED_BY).exists() and (folder / JOINED_BY).read_bytes() == digest
-        if identity.authority.fingerprint(SHA256()) == fingerprint and (
-            is_same or not identity.problem
-        ):
-            identity.note_doors([address])
-            return identity
+        if own.authority.fingerprint(SHA256()) == fingerprint and (is_same or not own.problem):
+            own.note_doors([address])
+            return own
     if mesh is not None and uses_mdns:
         address = await _discover_endpoint(fingerprint, host or own_address(mesh))
 

@@ -128,7 +128,7 @@ class Plan:
 
 def plan(
     asks: Iterable[Requirements],
-    seats: Iterable[Candidate],
+    workers: Iterable[Candidate],
     present: Mapping[str, str],
     *,
     more_come: bool = False,
@@ -137,12 +137,12 @@ def plan(
 
     Args:
         asks: The replicas to place, including running ones. Others count only as used capacity.
-        seats: All workers.
+        workers: All workers.
         present: The worker ID of each running replica, by replica ID.
-        more_come: The server has embedded workers, even if none is among ``seats`` now.
+        more_come: The server has embedded workers, even if none is among ``workers`` now.
     """
     bundles = sorted(_bundles(asks), key=lambda bundle: bundle.order)
-    room = _Capacity(seats, bundles, more_come=more_come)
+    room = _Capacity(workers, bundles, more_come=more_come)
     placed, left = {}, []
     for bundle in bundles:
         places = [present[id] for id in bundle.ids if id in present]
@@ -234,9 +234,9 @@ class _Capacity:
     """The workers' remaining capacity while a plan is built."""
 
     def __init__(
-        self, seats: Iterable[Candidate], bundles: Iterable[_Bundle], *, more_come: bool
+        self, workers: Iterable[Candidate], bundles: Iterable[_Bundle], *, more_come: bool
     ) -> None:
-        in_order = sorted(seats, key=lambda worker: (worker.name, worker.id))
+        in_order = sorted(workers, key=lambda worker: (worker.name, worker.id))
         self.workers = {worker.id: worker for worker in in_order}
         self._own = [worker for worker in in_order if worker.is_own]
         self._has_own = more_come or bool(self._own)
@@ -264,10 +264,10 @@ class _Capacity:
         """Return the other machines that have the files of a central bundle."""
         if not bundle.last_machines or not self._is_central(bundle):
             return []
-        seats = (
+        workers = (
             worker for worker in self.workers.values() if worker.machine in bundle.last_machines
         )
-        return [worker.id for worker in seats if worker.id not in bundle.avoid]
+        return [worker.id for worker in workers if worker.id not in bundle.avoid]
 
     def fits(self, bundle: _Bundle, id: str) -> bool:
         """Return whether all rules let a bundle run on a worker."""
@@ -382,15 +382,15 @@ class _Capacity:
 
     def _no_modules(self, bundle: _Bundle) -> str:
         """Return which modules are missing where the labels are right; empty when none are."""
-        seats = [worker for worker in self.workers.values() if _accepts(bundle, worker)]
-        clauses = [f"{s.name} lacks {', '.join(_missing(bundle, s))}" for s in seats]
+        workers = [worker for worker in self.workers.values() if _accepts(bundle, worker)]
+        clauses = [f"{s.name} lacks {', '.join(_missing(bundle, s))}" for s in workers]
         if not clauses:
             return ""
         missing = "; ".join(clauses[:NAMED_WORKERS])
-        if all(DASK in _missing(bundle, worker) for worker in seats):
+        if all(DASK in _missing(bundle, worker) for worker in workers):
             return (
                 "one of its nodes runs on Dask, which is unavailable on workers that only dial out "
-                f"({_names(seats)}). Run the node in a process, or place it on another worker."
+                f"({_names(workers)}). Run the node in a process, or place it on another worker."
             )
         if "npm package" in missing:
             copy = (
@@ -469,8 +469,8 @@ def _missing(bundle: _Bundle, worker: Candidate) -> list[str]:
     )
 
 
-def _names(seats: Iterable[Candidate]) -> str:
-    return ", ".join([worker.name for worker in seats][:NAMED_WORKERS])
+def _names(workers: Iterable[Candidate]) -> str:
+    return ", ".join([worker.name for worker in workers][:NAMED_WORKERS])
 
 
 def _options(option: str, values: Mapping[str, str] | Mapping[str, float]) -> str:

@@ -24,7 +24,7 @@ PATIENCE = 3
 
 
 class Term:
-    """A `Sequencer` for the store, and a `Lead` for the controller; thread-safe.
+    """A `Sequencer` for the store, and a `LeaderTerm` for the controller; thread-safe.
 
     Attributes:
         number: etcd's revision of the election; a later term has a higher one.
@@ -109,7 +109,7 @@ class Term:
 
 
 class NoTerm:
-    """The `Sequencer` and `Lead` of a platform that only answers reads while nobody leads."""
+    """The `Sequencer` and `LeaderTerm` of a platform that only answers reads while nobody leads."""
 
     number = 0
     began_s = 0.0

@@ -58,7 +58,7 @@ async def test_a_message_reaches_read_table_or_is_refused_for_an_older_worker(ca
     (record,) = (await call("GET", MESSAGES, name="d", query={"wait_s": 30}))["messages"]
     assert record["value"]["data"] == [["a", 1]]
 
-    for link in keeper.platform.deployments._conversations._running("d").values():
+    for link in keeper.platform.deployments._router._running("d").values():
         link.card = replace(link.card, capabilities=())
     refusal = await call("POST", MESSAGES, name="d", body=body, expect=409)
     assert "Upgrade the worker" in refusal["message"]

@@ -99,7 +99,7 @@ def run(arguments: argparse.Namespace) -> int:
     authority = Authority(folder)
     match arguments.part:
         case "issue":
-            issued = authority.issue(
+            new = authority.issue(
                 arguments.name,
                 arguments.role,
                 arguments.out or Path(arguments.name),
@@ -107,10 +107,10 @@ def run(arguments: argparse.Namespace) -> int:
                 lifetime_s=arguments.days * 24 * HOUR_S,
             )
             text = (
-                f"{issued.folder} contains the identity of the {issued.peer}. Copy it to that machine "
+                f"{new.folder} contains the identity of the {new.peer}. Copy it to that machine "
                 "and set VGD_IDENTITY to its path."
             )
-            _print_result(arguments, {"identity": str(issued.folder), "uri": issued.peer.uri}, text)
+            _print_result(arguments, {"identity": str(new.folder), "uri": new.peer.uri}, text)
         case "token":
             if not authority.address:
                 raise PlatformError(

@@ -289,7 +289,7 @@ class BacklogTracker:
         ]
 
     def _orders(self, address: str) -> Json:
-        """Return the instructions for a worker's backlogs; see `tend_backlogs`."""
+        """Return the instructions for a worker's backlogs; see `manage_backlogs`."""
         orders: Json = {"routes": {}, "dead": {}, "discard": []}
         for name, log in self._logs_on(address):
             item = self._machine.items.get(log.deployment)

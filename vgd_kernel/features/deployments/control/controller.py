@@ -191,7 +191,7 @@ class Controller:
             tasks=self._tasks,
         )
 
-    async def start(self, found: Iterable[DeploymentSpec]) -> None:
+    async def start(self, specs: Iterable[DeploymentSpec]) -> None:
         """Load the stored deployments, and check whether their workers still run them."""
         workers: dict[str, WorkerCard] = {}
         epochs: defaultdict[str, dict[str, int]] = defaultdict(dict)
@@ -199,7 +199,7 @@ class Controller:
             epochs[copy.deployment][copy.id] = copy.epoch
             if copy.worker:
                 workers[copy.id] = WorkerCard.from_text(copy.worker)
-        for spec in found:
+        for spec in specs:
             row = spec.row
             is_wanted = row.desired == "running"
             self.post(

@@ -144,9 +144,9 @@ class EmbeddedCluster:
             raise PlatformError("The Dask scheduler is not running yet. Try again.")
         return await self._dashboard.open()
 
-    def limit(self, most: int | None) -> None:
+    def limit(self, count: int | None) -> None:
         """Cap the number of workers. The flows of surplus workers move to the others."""
-        is_new, self._max_workers = most != self._max_workers, most
+        is_new, self._max_workers = count != self._max_workers, count
         if is_new and self._may_spawn.is_set() and not self._closing.is_set():
             self._stop_surplus()
             for _ in range(self._default_count() - len(self._names)):

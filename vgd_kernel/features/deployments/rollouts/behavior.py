@@ -157,7 +157,7 @@ class Behavior(BaseModel):
             if key.startswith("took:"):
                 _, bucket, id = key.split(":", 2)
                 samples[id][int(bucket)] = count
-        samples[_IN_NODE] = _in_node(counts, most=max(1.0, 10 * seconds))
+        samples[_IN_NODE] = _in_node(counts, limit=max(1.0, 10 * seconds))
         ids = {end.old: end.new if is_new else end.old for end in self.ends}
         for key, id in (*ids.items(), (CROSSING, CROSSING), (_IN_NODE, _IN_NODE)):
             latency = self._latency(key)
@@ -349,8 +349,8 @@ def _swing(mean: float, slices: Sequence[tuple[float, float]]) -> float:
     return min(max(ratios), MAX_SWING)
 
 
-def _in_node(counts: Counts, *, most: float) -> dict[int, float]:
-    """Return the times that handlers took in a slice, as at most this many samples."""
+def _in_node(counts: Counts, *, limit: float) -> dict[int, float]:
+    """Return the times that handlers took in a slice, as at most ``limit`` samples."""
     timed = left = counts.get("timed", 0)
     buckets: Counter[int] = Counter()
     if timed > 0 and counts.get("slow:100"):
@@ -360,7 +360,7 @@ def _in_node(counts: Counts, *, most: float) -> dict[int, float]:
                 buckets[bucket_of(ms / 1000)] += count  # type: ignore[assignment]
                 left -= count
     pairs = (*buckets.items(), (0, left))
-    return {bucket: count * min(1.0, most / timed) for bucket, count in pairs if count > 0}
+    return {bucket: count * min(1.0, limit / timed) for bucket, count in pairs if count > 0}
 
 
 def _check(

@@ -74,7 +74,7 @@ class Readings:
 
     async def read(
         self,
-        known: DeploymentSpec,
+        spec: DeploymentSpec,
         goals: Sequence[Goal],
         ends: Sequence[str] | None = None,
         *,
@@ -85,13 +85,13 @@ class Readings:
         A routine check accepts the last report of a metered device.
         """
         async with self._lock:
-            item = self._controller.machine.items.get(known.row.name)
+            item = self._controller.machine.items.get(spec.row.name)
             copies = list(item.wanted()) if item is not None else []
-            crossed = [id for c in known.crossings if not is_shift(c) for id in c.targets]
+            crossed = [id for c in spec.crossings if not is_shift(c) for id in c.targets]
             answers = await self.ask(copies, goals, ends, crossed, is_routine=is_routine)
             # a group is judged by the devices that answer
             copies = [copy for copy in copies if copy.id in answers or not copy.device]
-            return self._reading(known, copies, answers, has_memory=_needs_memory(goals))
+            return self._reading(spec, copies, answers, has_memory=_needs_memory(goals))
 
     async def ask(
         self,
@@ -136,13 +136,13 @@ class Readings:
 
     def _reading(
         self,
-        known: DeploymentSpec,
+        spec: DeploymentSpec,
         copies: Sequence[Copy],
         answers: dict[str, Json],
         *,
         has_memory: bool,
     ) -> Reading:
-        canaries = [copy for copy in copies if known.split and is_canary(copy.id)]
+        canaries = [copy for copy in copies if spec.split and is_canary(copy.id)]
         stables = [copy for copy in copies if copy not in canaries]
         self.failures = {
             id: text

@@ -158,10 +158,10 @@ class WaveRollout(RolloutState):
                 self.checks.insert(0, self._failed_devices())
                 self._fail(self.waves.reason)
             elif self.waves.verdict == "passed":
-                unsure = self._saying("too little traffic", "no data")
+                unsure = self._texts("too little traffic", "no data")
                 self._rule(
                     "too little traffic" if unsure else "passed",
-                    unsure or self._saying("passed", "better"),
+                    unsure or self._texts("passed", "better"),
                 )
 
     def _weigh(
@@ -204,9 +204,9 @@ class WaveRollout(RolloutState):
         goals = self.checks[: len(self.trial.comparisons)]
         changed = [check for check in self.checks if check.verdict == "worse"]
         if not changed or changed[0] in goals:
-            return self._saying("worse")
+            return self._texts("worse")
         options = " ".join(f"--accept {check.measure}" for check in changed)
-        return f"{self._saying('worse')}. If that is intended, deploy again with {options}"
+        return f"{self._texts('worse')}. If that is intended, deploy again with {options}"
 
     def _has_traffic(self) -> bool:
         """Return whether a wave may pass; one without messages or in doubt gets some more time."""

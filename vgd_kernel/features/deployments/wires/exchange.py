@@ -102,7 +102,7 @@ class Exchange:
         self._context.linger = 0  # a process that exits without `close` does not wait
         self._authenticator = authenticator(self._context, authorize)
         max_bytes = int(self._bounds.message_bytes * FRAME_OVERHEAD) + self._bounds.group_bytes
-        self._bind = partial(listen, self._context, keys, most_bytes=max_bytes)
+        self._bind = partial(listen, self._context, keys, max_bytes=max_bytes)
         self._closing = False
         self.uplink, self.relay_port = "", 0
         self._open_relay: OpenDetour | None = None

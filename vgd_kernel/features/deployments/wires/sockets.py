@@ -140,7 +140,7 @@ def listen(
     context: zmq.Context[zmq.Socket[bytes]],
     keys: CurveKeys,
     host: str,
-    most_bytes: int,
+    max_bytes: int,
     port: str = "*",
 ) -> zmq.Socket[bytes]:
     """Return a ROUTER that listens on a port of a host, a free one when none is named."""
@@ -151,7 +151,7 @@ def listen(
     socket.heartbeat_timeout = RECEIVER_SILENT_MS
     socket.curve_server = True
     socket.zap_domain = b"wires"
-    socket.maxmsgsize = most_bytes
+    socket.maxmsgsize = max_bytes
     socket.ipv6 = ":" in host
     try:
         socket.bind(f"tcp://[{host}]:{port}" if ":" in host else f"tcp://{host}:{port}")
