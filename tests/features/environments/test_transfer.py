@@ -10,12 +10,12 @@ from packaging.tags import Tag
 from wheels import serve_index, wheel
 
 from vgd_kernel.features.environments import worker_part
-from vgd_kernel.features.environments.building import install
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.index import download, resolve
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.environments.transfer import send_file, send_wheel, send_wheels
 from vgd_kernel.features.environments.uv import PackageError
+from vgd_kernel.features.environments.wheels import install
 from vgd_kernel.system.live_files import file_digest
 
 pytestmark = pytest.mark.asyncio

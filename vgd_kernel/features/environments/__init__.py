@@ -17,7 +17,7 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     exports=(
-        "building", "bundles", "cache", "index", "local", "locks", "prepared", "settings",
+        "wheels", "bundles", "cache", "index", "local", "locks", "prepared", "settings",
         "transfer", "uv",
     )
 )  # fmt: skip

@@ -18,7 +18,7 @@ from vgd_kernel.model.code_paths import python_paths
 from vgd_kernel.model.python_environment import Entries, declarations, python_sources
 from vgd_kernel.system.live_files import is_side_file, open_content
 
-MOST_BYTES, MOST_FILES = 100_000_000, 2000
+MAX_BYTES, MAX_FILES = 100_000_000, 2000
 """Limits for the files of one bundle, which the server stores with the revision."""
 
 
@@ -88,9 +88,9 @@ def collect(
         if why := refusal(file):
             raise PackageError(f"{name} cannot be included with the flow. {why}")
         try:
-            if (size := size + file.stat().st_size) > MOST_BYTES or len(files) >= MOST_FILES:
+            if (size := size + file.stat().st_size) > MAX_BYTES or len(files) >= MAX_FILES:
                 raise PackageError(
-                    f"The flow's files exceed {MOST_BYTES // 10**6} MB or {MOST_FILES:,} files (at "
+                    f"The flow's files exceed {MAX_BYTES // 10**6} MB or {MAX_FILES:,} files (at "
                     f"{name}). List fewer, or publish them as a package."
                 )
             with open_content(file) as content:

@@ -30,7 +30,7 @@ OLDEST_PYTHON = "3.11"
 """A lock covers every version of Python that a worker can have."""
 
 RESOLVE_LIMIT_S = 300.0
-LARGEST_WHEEL_BYTES = 8 << 30
+MAX_WHEEL_BYTES = 8 << 30
 
 _DEFAULT_INDEXES = ("UV_DEFAULT_INDEX", "UV_INDEX_URL", "PIP_INDEX_URL")
 _UNKNOWN_EXTRA = re.compile(r"`(([\w.-]+)==[^`]+)` does not have an extra named `([^`]+)`")
@@ -148,7 +148,7 @@ async def _fetch(wheel: Wheel, cache: Cache) -> str:
                         raise OSError(f"HTTP status {response.status_code}")
                     with target.open("wb") as file:
                         chunks, too_large = response.aiter_bytes(), OSError("it exceeds 8 GiB")
-                        await save_limited(chunks, file, LARGEST_WHEEL_BYTES, too_large)
+                        await save_limited(chunks, file, MAX_WHEEL_BYTES, too_large)
         except (OSError, httpx.HTTPError) as error:
             raise PackageError(
                 f"{wheel.file} cannot be downloaded from {address.netloc or 'its folder'}: "

@@ -15,7 +15,7 @@ from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.system.live_files import file_digest
 
-SMALLEST_CHUNK, LARGEST_CHUNK = 16 << 10, 1 << 20
+MIN_CHUNK, MAX_CHUNK = 16 << 10, 1 << 20
 CHUNK_S = 0.5
 """Chunks are sized to take about this long, because heartbeats wait behind them."""
 
@@ -36,7 +36,7 @@ async def send_file(
     """Send the part of a file that a worker lacks, and return the file's hash."""
     digest = digest or await asyncio.to_thread(file_digest, path)
     with path.open("rb") as file:
-        size, offset, chunk_bytes, data = file.seek(0, 2), 0, SMALLEST_CHUNK, b""
+        size, offset, chunk_bytes, data = file.seek(0, 2), 0, MIN_CHUNK, b""
         while True:
             began_s, text = time.monotonic(), base64.b64encode(data).decode()
             offset = await link.request("blob", digest=digest, size=size, offset=offset, data=text)
@@ -44,7 +44,7 @@ async def send_file(
                 return digest
             note(f"receiving {name or path.name}, {offset * 10 // size * 10}%")
             chunk_bytes = int(chunk_bytes * (2 if time.monotonic() - began_s < CHUNK_S else 0.5))
-            chunk_bytes = min(max(chunk_bytes, SMALLEST_CHUNK), LARGEST_CHUNK)
+            chunk_bytes = min(max(chunk_bytes, MIN_CHUNK), MAX_CHUNK)
             file.seek(offset)
             data = file.read(chunk_bytes)
 

@@ -13,7 +13,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import process_environment
 from vgd_kernel.system.process import PIPE, describe_exit, start
 
-LONGEST_ERROR = 1200
+MAX_ERROR_LENGTH = 1200
 
 
 class PackageError(FlowError):
@@ -85,7 +85,9 @@ async def run_uv(
         await process.stop()
     if process.returncode:
         words = re.sub(r"[×╰├│─▶]|^error:|(?<=://)[^/\s]*@", "", errors.decode(errors="replace"))
-        text = " ".join(words.split())[:LONGEST_ERROR] or f"uv {describe_exit(process.returncode)}"
+        text = (
+            " ".join(words.split())[:MAX_ERROR_LENGTH] or f"uv {describe_exit(process.returncode)}"
+        )
         raise PackageError(f"{text.rstrip('.')}.")
     if on_messages:
         on_messages(errors.decode(errors="replace"))

@@ -20,7 +20,7 @@ def attach(endpoint: Any, host: Any, options: object) -> Coroutine[Any, Any, Non
 
     @cache
     def builds() -> Any:
-        from vgd_kernel.features.environments.builds import Builds
+        from vgd_kernel.features.environments.prepared import Builds
 
         return Builds(host.service(Cache), tasks)
 
@@ -41,8 +41,8 @@ def attach(endpoint: Any, host: Any, options: object) -> Coroutine[Any, Any, Non
         return await asyncio.to_thread(host.service(Cache).receive, request["digest"], *chunk)
 
     async def wheels(request: dict[str, Any]) -> list[str]:
-        from vgd_kernel.features.environments.building import missing_wheels
         from vgd_kernel.features.environments.locks import Lock
+        from vgd_kernel.features.environments.wheels import missing_wheels
 
         lock = Lock.from_json(request["lock"])
         return await asyncio.to_thread(missing_wheels, lock, host.service(Cache), request["skip"])

@@ -9,7 +9,7 @@ import venv
 from collections.abc import Mapping
 from pathlib import Path
 
-from vgd_kernel.features.environments import building
+from vgd_kernel.features.environments import wheels
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.uv import PackageError, has_uv, run_uv
@@ -50,7 +50,7 @@ async def install(
         if has_uv():
             options = ("--no-project", "--python", base.python)
             await run_uv("venv", *options, folder, is_configured=False)
-            await building.install(lock, cache, "--python", python, skip=present)
+            await wheels.install(lock, cache, "--python", python, skip=present)
         else:
             await _install_without_uv(folder, lock, cache, present)
         await asyncio.to_thread(_add_base, folder, base)
@@ -69,7 +69,7 @@ async def _install_without_uv(
 ) -> None:
     def unpack() -> None:
         venv.create(folder, symlinks=Path(sys.executable).is_symlink())
-        site = building.unpack_into_environment(lock, cache, folder, skip)
+        site = wheels.unpack_into_environment(lock, cache, folder, skip)
         remove_tests_and_sources(site)
         strip_libraries(site)
 
