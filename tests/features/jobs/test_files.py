@@ -6,7 +6,7 @@ import os
 import pytest
 from waiting import until, until_value
 
-from vgd_kernel.features.jobs.file_trigger import Scan, look, pause_s, settled
+from vgd_kernel.features.jobs.file_trigger import Scan, pause_s, scan_files, settled
 from vgd_kernel.features.jobs.running.written import PROGRAM, WRITTEN
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.triggers import JobFileTable
@@ -48,8 +48,8 @@ def test_what_runs_leave_in_their_folders_counts_only_when_it_is_meant(tmp_path)
     for name in ("a.csv", "data/b.csv", "runs/x-1/c.csv", "data/folder.csv/d"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).touch()
-    assert sorted(look(tmp_path, "**/*.csv")) == ["a.csv", "data/b.csv"]
-    assert sorted(look(tmp_path, "runs/*/*.csv")) == ["runs/x-1/c.csv"]
+    assert sorted(scan_files(tmp_path, "**/*.csv")) == ["a.csv", "data/b.csv"]
+    assert sorted(scan_files(tmp_path, "runs/*/*.csv")) == ["runs/x-1/c.csv"]
 
 
 async def baseline(store, job):

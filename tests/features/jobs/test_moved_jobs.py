@@ -5,7 +5,7 @@ import json
 import pytest
 
 from vgd_kernel.features.jobs.execution import MOVED
-from vgd_kernel.features.jobs.file_trigger import look
+from vgd_kernel.features.jobs.file_trigger import scan_files
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.runner import refuse_empty
 from vgd_kernel.features.jobs.store.triggers import JobFileTable
@@ -57,8 +57,10 @@ async def test_runs_and_watched_files_follow_a_folder(schedule, store, root, run
 
     moved = await schedule.get(job.id)
     assert (moved.target, moved.trigger.path) == ("b [1]/report.ipynb", "b [[]1]/*.csv")
-    assert list(look(root, moved.trigger.path)) == ["b [1]/t.csv"]
-    assert store[JobFileTable].get(job.id, moved.trigger.path) == look(root, moved.trigger.path)
+    assert list(scan_files(root, moved.trigger.path)) == ["b [1]/t.csv"]
+    assert store[JobFileTable].get(job.id, moved.trigger.path) == scan_files(
+        root, moved.trigger.path
+    )
     assert runner.asked[-1][1] == {"of": [str(root / "b [1]/t.csv")]}
     assert (await schedule.run(job.id, going.id)).error == MOVED
     assert all((root / run.output).is_file() for run in runs)

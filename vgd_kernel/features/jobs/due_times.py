@@ -72,7 +72,7 @@ class DueTimes:
             else:
                 is_logged = False
             last_check = now
-            self._execution.go_on()
+            self._execution.start_ready()
             ready = self._queue.next_ready()
             if ready is not None:
                 upcoming.append(ready)

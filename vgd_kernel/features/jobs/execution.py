@@ -104,7 +104,7 @@ class Execution:
             again = await self._requeue(job, run, wait_s) if run.state == "running" else ready
             if again is not None:
                 self._wait(job, run, again)
-        self.go_on()
+        self.start_ready()
 
     async def close(self) -> None:
         """Cancel active runs; the next server recovers them as it would after a crash."""
@@ -120,7 +120,7 @@ class Execution:
         for run in runs:
             if run.state == "queued":
                 self._wait(job, run, run.scheduled)
-        self.go_on()
+        self.start_ready()
 
     def _wait(self, job: Job, run: JobRun, ready: float) -> None:
         self._ends.setdefault(run.id, asyncio.Event())
@@ -136,7 +136,7 @@ class Execution:
         bounds = min(self._at_once, at_once or self._at_once), of_jobs
         if bounds != (self.line.at_once, self.line.most_of):
             self.line.at_once, self.line.most_of = bounds
-            self.go_on()
+            self.start_ready()
 
     def explain_waits(self, reason: Callable[[str], str]) -> None:
         """Show ``reason(job name)`` as the progress of each queued run."""
@@ -152,7 +152,7 @@ class Execution:
         """Prestart processes for runs of these jobs, which will begin within seconds."""
         self._launcher.expect(jobs)
 
-    def go_on(self) -> None:
+    def start_ready(self) -> None:
         """Start as many queued runs as the limits allow."""
         while not self._closing.is_set() and (waiting := self.line.next(self._clock())):
             task = asyncio.get_running_loop().create_task(self._take(waiting))
@@ -209,7 +209,7 @@ class Execution:
             self.line.ended(waiting.job, is_backfill=waiting.is_backfill)
             if again is not None and job is not None and run is not None:
                 self._wait(job, run, again)
-            self.go_on()
+            self.start_ready()
             self.changed.set()
 
     async def _try(self, job: Job, run: JobRun) -> float | None:
@@ -247,7 +247,7 @@ class Execution:
             if is_deposed and run.id not in self._cancelled:
                 return await self._requeue(job, run)  # written only if it leads again
             reason = self._cancelled.get(run.id, "The run was canceled.")
-            left = await asyncio.to_thread(self._launcher.left, job, run)
+            left = await asyncio.to_thread(self._launcher.leftovers, job, run)
             await self._ended(run, "cancelled", error=reason, **left)
         elif (error := task.exception()) is not None:
             return await self._failed(job, run, reason_of(job, error))
@@ -270,7 +270,7 @@ class Execution:
 
     async def _failed(self, job: Job, run: JobRun, error: str) -> float | None:
         """Store a failed attempt; return the time of the retry, if any."""
-        run = run.model_copy(update=await asyncio.to_thread(self._launcher.left, job, run))
+        run = run.model_copy(update=await asyncio.to_thread(self._launcher.leftovers, job, run))
         wait_s = next_try_s(job, run)
         if wait_s is None:
             await self._ended(run, "failed", error=error)

@@ -63,7 +63,7 @@ def settled(seen: Marks, before: Marks, now: Marks) -> list[str]:
     )
 
 
-def look(root: Path, pattern: str) -> Marks:
+def scan_files(root: Path, pattern: str) -> Marks:
     """Return the modification time and size of each file that matches a pattern.
 
     Run folders are skipped unless the pattern names them, so that a job does not trigger itself.
@@ -139,7 +139,7 @@ class FileTriggers:
         for job in await asyncio.to_thread(self._store[JobTable].of_kind, "file"):
             if job.catch_up == "skip" and isinstance(job.trigger, FileTrigger):
                 pattern = job.trigger.path
-                marks = await asyncio.to_thread(look, self._root, pattern)
+                marks = await asyncio.to_thread(scan_files, self._root, pattern)
                 await asyncio.to_thread(self._store[JobFileTable].put, job.id, pattern, marks)
         self._task = asyncio.get_running_loop().create_task(self._watch())
 
@@ -203,7 +203,7 @@ class FileTriggers:
     async def _scan(self, job: Job) -> None:
         trigger = job.trigger
         assert isinstance(trigger, FileTrigger), "only these are asked for"
-        now = await asyncio.to_thread(look, self._root, trigger.path)
+        now = await asyncio.to_thread(scan_files, self._root, trigger.path)
         seen = await asyncio.to_thread(self._store[JobFileTable].get, job.id, trigger.path)
         before = self._before.get(job.id, {})
         self._before[job.id] = now

@@ -161,7 +161,7 @@ class RunLauncher:
             "results": outcome.results,
         }
 
-    def left(self, job: Job, run: JobRun) -> dict[str, Any]:
+    def leftovers(self, job: Job, run: JobRun) -> dict[str, Any]:
         """Return the ``output``, ``files`` and ``results`` of an unsuccessful run."""
         if not run.folder:  # it has not begun
             return {}

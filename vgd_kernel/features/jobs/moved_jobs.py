@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.jobs.file_trigger import look
+from vgd_kernel.features.jobs.file_trigger import scan_files
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
@@ -42,7 +42,7 @@ def _move_marks(store: Store, job: str, before: str, after: str, move: Move, roo
         seen = store[JobFileTable].get(job, before) or {}
         marks = {move.apply_below(root, path): mark for path, mark in seen.items()}
         # the watcher forgets all files if it looks between the move and now
-        store[JobFileTable].put(job, after, marks or look(root, after))
+        store[JobFileTable].put(job, after, marks or scan_files(root, after))
 
 
 def _moved_run(run: JobRun, job: Job | None, move: Move, root: Path) -> JobRun:
