@@ -11,7 +11,7 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.engine.guard import guard_for
-from vgd_kernel.features.deployments.worker.home import DataDirectory
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.nodered.runtime.holding import FlowsHold, ServedElsewhereError
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.errors import FlowError

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 
 from vgd_kernel import Flow
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
+from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
 from vgd_kernel.features.upgrades.eligibility import REFUSALS
 from vgd_kernel.features.upgrades.worker_part import _capability
 from vgd_kernel.system import host

@@ -96,7 +96,7 @@ async def test_what_must_run_once_never_runs_twice_though_nobody_knows_whether_i
     async def nobody_knows(card, **_):
         return False
 
-    monkeypatch.setattr(controller, "has_ended", nobody_knows)
+    monkeypatch.setattr(controller, "has_exited", nobody_knows)
     path = tmp_path / "ticks"
     flow = [
         {"id": "tab", "type": "tab"},

@@ -12,9 +12,13 @@ import vgd_kernel as vgd
 from vgd_kernel.app import check_flow, start_run
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.compile import compile_flow
-from vgd_kernel.features.deployments.modules import installed_modules, needed_modules
+from vgd_kernel.features.deployments.modules import (
+    OVERRIDES,
+    installed_modules,
+    named_for,
+    needed_modules,
+)
 from vgd_kernel.features.deployments.notebook.portable import portable
-from vgd_kernel.features.deployments.type_names import OVERRIDES, named_for
 from vgd_kernel.features.jobs.running.cluster_runs import refuse_unsupported
 from vgd_kernel.features.jobs.running.node_types import missing_package, text_for_worker
 from vgd_kernel.features.jobs.running.orders import Order

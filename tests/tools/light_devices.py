@@ -9,8 +9,8 @@ import sys
 from pathlib import Path
 
 from vgd_kernel.equipment import deployment_services
-from vgd_kernel.features.deployments.joining import SCHEDULER, join
-from vgd_kernel.features.deployments.worker.home import DataDirectory
+from vgd_kernel.features.deployments.enrollment import SCHEDULER, join
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.network import HttpServer

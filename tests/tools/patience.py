@@ -48,10 +48,10 @@ SERVICE_S = 60
 SERVICE_LIMITS = (
     "vgd_kernel.features.deployments.worker.endpoint.HELLO_LIMIT_S",
     "vgd_kernel.features.deployments.worker.endpoint.STALL_LIMIT_S",
-    "vgd_kernel.features.deployments.joining.LIMIT_S",
-    "vgd_kernel.features.deployments.uplink.dialing.DIAL_LIMIT_S",
+    "vgd_kernel.features.deployments.enrollment.LIMIT_S",
+    "vgd_kernel.features.deployments.uplink.dialer.DIAL_LIMIT_S",
     "vgd_kernel.features.deployments.link.CONNECT_LIMIT_S",
-    "vgd_kernel.features.deployments.pulse.CONNECT_LIMIT_S",
+    "vgd_kernel.features.deployments.heartbeat.CONNECT_LIMIT_S",
     "vgd_kernel.features.deployments.trust.SEND_LIMIT_S",
     "vgd_kernel.features.devices.clones.ANSWER_S",
     "vgd_kernel.services.confinement.confined_node.STOP_S",

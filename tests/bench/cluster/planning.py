@@ -15,7 +15,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Settled,
     StartOn,
 )
-from vgd_kernel.features.deployments.copies import Part
+from vgd_kernel.features.deployments.replicas import Part
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard
 

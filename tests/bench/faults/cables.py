@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 from unittest.mock import patch
 
-from vgd_kernel.features.deployments.control import wirer
+from vgd_kernel.features.deployments.control import wiring_publisher
 
 CHUNK_BYTES = 65_536
 
@@ -42,7 +42,7 @@ class Cables:
     @contextmanager
     def laid(self) -> Iterator[None]:
         """Have the server of this process tell workers of proxies instead of each other."""
-        wiring_of = wirer.wiring_of
+        wiring_of = wiring_publisher.wiring_of
 
         def through(*args: Any) -> dict[str, Any]:
             wiring = wiring_of(*args)
@@ -50,7 +50,7 @@ class Cables:
                 out["peers"] = [p and [self._way_to(p[0]), *p[1:]] for p in out["peers"]]
             return wiring
 
-        with patch.object(wirer, "wiring_of", through):
+        with patch.object(wiring_publisher, "wiring_of", through):
             yield
 
     def _way_to(self, address: str) -> str:

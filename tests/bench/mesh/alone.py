@@ -27,7 +27,7 @@ from waiting import until
 
 from vgd_kernel.features.deployments.lease import LEASE_S
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.deployments.worker.self_report import read_reports
+from vgd_kernel.features.deployments.worker.status_file import read_reports
 from vgd_kernel.features.edge.table_model import Schema
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.placement import Placement

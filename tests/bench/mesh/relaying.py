@@ -24,7 +24,7 @@ from waiting import until
 
 from mesh.members import Cable
 from vgd_kernel.app import Platform
-from vgd_kernel.features.deployments.control import wirer
+from vgd_kernel.features.deployments.control import wiring_publisher
 from vgd_kernel.features.mesh.picture import Connection
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.settings import identity_folder, security_folder
@@ -98,7 +98,7 @@ async def relay_scene(folder: Path) -> AsyncIterator[Scene]:
         await until(lambda: len(cards) == 3)
         (address,) = (card.wires_address for card in cards if card.name == "b")
         cable = await stack.enter_async_context(Cable(address))
-        wiring_of = wirer.wiring_of
+        wiring_of = wiring_publisher.wiring_of
 
         def through_cable(*arguments: Any) -> dict[str, Any]:
             wiring = wiring_of(*arguments)
@@ -106,7 +106,7 @@ async def relay_scene(folder: Path) -> AsyncIterator[Scene]:
                 out["peers"] = [p and [f"tcp://{cable.address}", *p[1:]] for p in out["peers"]]
             return wiring
 
-        stack.enter_context(patch.object(wirer, "wiring_of", through_cable))
+        stack.enter_context(patch.object(wiring_publisher, "wiring_of", through_cable))
         await platform.deployments.put("relayed", FLOW)
         describe = platform.deployments.describe
         await until(lambda: describe("relayed")["state"] == "running")

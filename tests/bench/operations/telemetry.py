@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from goals import Measure, Row, middle_of, single
 
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.features.deployments.copies import copy_labels
+from vgd_kernel.features.deployments.replicas import copy_labels
 from vgd_kernel.features.monitoring.alerting.grouping import AlertGrouper
 from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, read_rule_file

@@ -10,8 +10,8 @@ from waiting import until
 
 from vgd_kernel.features.deployments.control import controller
 from vgd_kernel.features.deployments.service import NO_LEADER, Deployments
-from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.servers.term import NoTerm
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.placement import Placement

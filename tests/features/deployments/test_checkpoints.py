@@ -15,7 +15,7 @@ from waiting import until
 
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.wires import Exchange
-from vgd_kernel.features.deployments.worker.home import DataDirectory
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.healing.dead_letters import dead_letters_in

@@ -2,7 +2,7 @@
 
 from vgd_kernel.features.deployments.condition import condition_of, faults_of
 from vgd_kernel.features.deployments.control.legacy_faults import judge, with_faults
-from vgd_kernel.features.deployments.copies import Copy, Part, ReplicaSet
+from vgd_kernel.features.deployments.replicas import Copy, Part, ReplicaSet
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.graph import unknown_type
 from vgd_kernel.model.registry import Registry

@@ -7,7 +7,7 @@ import sys
 import pytest
 from ports import closed_port
 
-from vgd_kernel.features.deployments.control.ending import has_ended
+from vgd_kernel.features.deployments.control.controller import has_exited
 from vgd_kernel.services.cluster.card import WorkerCard
 
 pytestmark = pytest.mark.asyncio
@@ -36,24 +36,24 @@ def local(pid):
 
 async def test_a_worker_of_this_machine_is_ended(process):
     worker = process("vgd", "worker")
-    await has_ended(local(worker.pid))  # False when the system takes long to end it
+    await has_exited(local(worker.pid))  # False when the system takes long to end it
     assert worker.wait(60) == -9
-    assert await has_ended(local(worker.pid))
+    assert await has_exited(local(worker.pid))
 
 
 async def test_a_worker_that_is_spared_is_only_looked_at(process):
     worker = process("vgd", "worker")
-    assert not await has_ended(local(worker.pid), spare=True)
+    assert not await has_exited(local(worker.pid), spare=True)
     worker.kill()
     worker.wait()
-    assert await has_ended(local(worker.pid), spare=True)
+    assert await has_exited(local(worker.pid), spare=True)
 
 
 async def test_a_process_that_is_no_worker_is_left_alone(process):
     other = process("something else")
-    assert await has_ended(local(other.pid))
+    assert await has_exited(local(other.pid))
     assert other.poll() is None
-    assert await has_ended(local(os.getpid()))
+    assert await has_exited(local(os.getpid()))
 
 
 async def test_of_a_machine_that_does_not_answer_nothing_is_known(monkeypatch):
@@ -65,6 +65,6 @@ async def test_of_a_machine_that_does_not_answer_nothing_is_known(monkeypatch):
 
     far = WorkerCard("w", "192.0.2.1", 1, 2, "")
     monkeypatch.setattr("asyncio.open_connection", silent)
-    assert not await has_ended(far)
+    assert not await has_exited(far)
     monkeypatch.setattr("asyncio.open_connection", closed)
-    assert await has_ended(far)
+    assert await has_exited(far)

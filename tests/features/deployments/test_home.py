@@ -9,7 +9,7 @@ import pytest
 from waiting import until
 
 from vgd_kernel.features.deployments.worker import saved_flow
-from vgd_kernel.features.deployments.worker.home import DataDirectory, home_folder
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory, home_folder
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry

@@ -12,15 +12,15 @@ from patience import PATIENCE_S
 from ports import closed_port
 from waiting import until
 
+from vgd_kernel.features.deployments.heartbeat import Heartbeat
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.deployments.pulse import Heartbeat
 from vgd_kernel.features.deployments.wires import Exchange, Peer
 from vgd_kernel.features.deployments.worker import host as hosting
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
+from vgd_kernel.features.deployments.worker.event_recorder import MAX_RECORD_BYTES, PENDING_EVENTS
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
 from vgd_kernel.features.deployments.worker.order import Order
-from vgd_kernel.features.deployments.worker.recording import MAX_RECORD_BYTES, PENDING_EVENTS
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, WorkerLostError
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
@@ -207,7 +207,9 @@ async def test_what_does_not_run_here_is_named(host):
 
 
 async def test_a_flood_of_messages_is_cut_and_the_log_says_so(host, monkeypatch):
-    monkeypatch.setattr("vgd_kernel.features.deployments.worker.recording.FRAMES_PER_SECOND", 0.01)
+    monkeypatch.setattr(
+        "vgd_kernel.features.deployments.worker.event_recorder.FRAMES_PER_SECOND", 0.01
+    )
     flow = await host.start(order())
     for number in range(PENDING_EVENTS + 50):
         host.send("f", "s", {"payload": number})

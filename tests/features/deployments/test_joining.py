@@ -10,7 +10,7 @@ import time
 import pytest
 from ports import closed_port
 
-from vgd_kernel.features.deployments.joining import SCHEDULER, EnrollmentEndpoint, join
+from vgd_kernel.features.deployments.enrollment import SCHEDULER, EnrollmentEndpoint, join
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.contexts import peer_of

@@ -25,7 +25,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StopOn,
     Want,
 )
-from vgd_kernel.features.deployments.copies import copy_id, deployment_of
+from vgd_kernel.features.deployments.replicas import copy_id, deployment_of
 
 
 @pytest.fixture

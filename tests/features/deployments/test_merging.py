@@ -1,6 +1,6 @@
 """The live frames of several copies as those of one run."""
 
-from vgd_kernel.features.deployments.control.merging import FrameMerger
+from vgd_kernel.features.deployments.control.replica_router import FrameMerger
 
 
 def node(received, *sent, status=None):

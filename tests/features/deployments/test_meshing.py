@@ -9,9 +9,8 @@ from mesh.members import meshes
 from ports import closed_port, free_port
 from waiting import until
 
-from vgd_kernel.features.deployments.control.mesh_directory import MeshDirectory, lead_mesh
-from vgd_kernel.features.deployments.worker.belonging import ClusterRecord
-from vgd_kernel.features.deployments.worker.meshing import WorkerMesh
+from vgd_kernel.features.deployments.control.cluster import MeshDirectory, lead_mesh
+from vgd_kernel.features.deployments.worker.mesh_member import ClusterRecord, WorkerMesh
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.mesh.config import MeshSettings

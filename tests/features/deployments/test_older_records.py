@@ -3,8 +3,8 @@
 import json
 from dataclasses import asdict
 
-from vgd_kernel.features.deployments.copies import Staging
 from vgd_kernel.features.deployments.device_values import parse_device_values
+from vgd_kernel.features.deployments.replicas import Staging
 from vgd_kernel.features.deployments.rollouts.outcomes import Outcome
 from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.services.security.ledger import Ledger

@@ -10,8 +10,8 @@ from waiting import until
 
 from vgd_kernel.features.deployments.planner import REPLICA_LABEL, Candidate, Requirements, plan
 from vgd_kernel.features.deployments.worker.host import FlowHost
+from vgd_kernel.features.deployments.worker.monitoring import Readiness, drain
 from vgd_kernel.features.deployments.worker.order import Order
-from vgd_kernel.features.deployments.worker.readiness import Readiness, drain
 from vgd_kernel.model import installed
 from vgd_kernel.model.network import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings

@@ -15,9 +15,9 @@ from vgd_kernel.engine import RunOptions
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.control import orders
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.deployments.states import StateWriter, to_rows
-from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
+from vgd_kernel.features.deployments.state_sync import StateWriter, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions

@@ -8,12 +8,12 @@ import pytest
 from patience import PATIENCE_S
 from ports import closed_port
 
-from vgd_kernel.features.deployments.joining import EnrollmentEndpoint, join
+from vgd_kernel.features.deployments.enrollment import EnrollmentEndpoint, join
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.deployments.worker import autonomy
-from vgd_kernel.features.deployments.worker.home import DataDirectory
+from vgd_kernel.features.deployments.worker import offline_tasks
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.order import Order
-from vgd_kernel.features.deployments.worker.returning import request_renewal
+from vgd_kernel.features.deployments.worker.renewal import request_renewal
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.errors import PeerError, PlatformError
@@ -104,7 +104,7 @@ async def test_a_certificate_without_its_key_or_of_another_role_is_not_renewed(s
 
 
 async def test_a_worker_that_was_revoked_while_away_ends_and_forgets_its_flows(site, monkeypatch):
-    monkeypatch.setattr(autonomy, "BACKOFF_S", (0.01, 0.01))
+    monkeypatch.setattr(offline_tasks, "BACKOFF_S", (0.01, 0.01))
     worker = site.worker(away_days=30)
     assert site.authority.revoke("edge") == 1
     with contextlib.closing(DataDirectory.open(site.folder / "home", site.folder / "key")) as home:

@@ -7,14 +7,14 @@ from vgd_kernel.features.deployments.control.scaling import (
     Empty,
     End,
     Grow,
-    Reading,
     Relieve,
     Scaler,
+    WorkerLoad,
 )
 
 
 def worker(name, load=0.0, latency_s=0.001, *, draining=False, **queued):
-    return Reading(f"h:{name}", name, load, latency_s, queued, draining)
+    return WorkerLoad(f"h:{name}", name, load, latency_s, queued, draining)
 
 
 def steps(scaler, readings, *times):

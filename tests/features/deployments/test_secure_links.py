@@ -11,8 +11,8 @@ from ports import closed_port
 
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
+from vgd_kernel.features.deployments.heartbeat import watch_heartbeat
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.deployments.pulse import watch_heartbeat
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.errors import PlatformError, WorkerLostError

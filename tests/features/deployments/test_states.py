@@ -5,10 +5,10 @@ import asyncio
 import pytest
 
 from vgd_kernel.engine.contexts import Contexts
-from vgd_kernel.features.deployments import states
-from vgd_kernel.features.deployments.states import HostedState, StateWriter, from_rows, to_rows
-from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
+from vgd_kernel.features.deployments import state_sync
+from vgd_kernel.features.deployments.state_sync import HostedState, StateWriter, from_rows, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
@@ -90,7 +90,7 @@ async def test_a_follower_that_missed_something_gets_everything():
 
 
 async def test_much_goes_in_several_frames(monkeypatch):
-    monkeypatch.setattr(states, "FRAME_BYTES", 1000)
+    monkeypatch.setattr(state_sync, "FRAME_BYTES", 1000)
     state = HostedState({}, interval_s=60, tell=print)
     contexts = Contexts(expand(NODES), {}, None)
     state.keeper.begin(contexts)

@@ -4,8 +4,8 @@ from contextlib import closing
 
 import pytest
 
-from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateChanges, StateTable
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.store import Store

@@ -11,7 +11,7 @@ from deployment_site import DeploymentSite
 from waiting import until
 from wheels import wheel
 
-from vgd_kernel.features.deployments.bundling import BundleManager
+from vgd_kernel.features.deployments.bundle_manager import BundleManager
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.worker.worker import host_flows

@@ -9,9 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.journal import Cursor, JournalTable, Record
+from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.placement import Placement

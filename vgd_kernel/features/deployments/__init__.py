@@ -2,9 +2,9 @@
 
 `flow.deploy()` or the canvas posts a document to the server, which stores it as an immutable
 revision. `model.partitions` cuts it by the placements of its tabs, groups and nodes, and each part
-runs as one or more *copies*. A worker that already runs a replica takes a new revision in place: only
-the nodes that changed restart. The replicas of a lost worker start elsewhere from their last state;
-those that must run only once wait until the worker's *lease* has expired.
+runs as one or more *copies*. A worker that already runs a replica takes a new revision in place:
+only the nodes that changed restart. The replicas of a lost worker start elsewhere from their last
+state; those that must run only once wait until the worker's *lease* has expired.
 
 Nodes report whether they work, or `engine.readiness` infers it. Workers send these *faults* with
 each heartbeat, and `condition` turns them into the one verdict that every surface shows. A worker
@@ -15,29 +15,28 @@ lists its ``CAPABILITIES``, so a server can also use workers of the previous rel
   out), and `control.controller` carries the effects out over a `link` to each worker.
   `control.embedded` is the server's own cluster, and `control.scaling` sizes it.
 - `worker`: the worker process. `worker.endpoint` takes orders and `worker.host` runs the replicas.
-  A worker can go on alone: `worker.home` keeps its encrypted orders and state on disk. After a
-  reboot it resumes what the placement's ``when_alone`` allows, under the old epochs, and the server
-  adopts it later (`control.pinning`). `preload` lets any Dask worker host flows.
+  A worker can go on alone: `worker.data_directory` keeps its encrypted orders and state on disk.
+  After a reboot it resumes what the placement's ``when_alone`` allows, under the old epochs, and
+  the server adopts it later (`control.offline_policy`). `preload` lets any Dask worker host flows.
   `control.suspects` finds the replica that ends workers.
-- Shared by server and worker: `activity`, `channel`, `copies`, `lease`, `pulse`, `states` and
-  `vitals`. `joining` and `trust` issue and renew the certificates of machines.
+- Shared by server and worker: `activity`, `channel`, `replicas`, `lease`, `heartbeat`, `state_sync`
+  and `vitals`. `enrollment` and `trust` issue and renew the certificates of machines.
 - A worker that the server cannot reach dials out (`worker.uplink`, `control.uplinks`). Its link and
   its relayed wires are streams of that one connection (`uplink`).
 - `wires`: carries messages between the parts of a flow on different workers.
 - `gateway`: receives HTTP requests, and tunnels each to a worker that serves the route.
-- `rollouts`: every revision enters through `rollouts.service`. The pure `rollouts.course` is stored
-  before the replicas are told. `rollouts.judge` gives **a canary's verdict** by e-values, which stay
-  valid however often they are checked. `rollouts.behavior` compares HTTP statuses, the flow's
-  `rollouts.ends` and latency, which a `probe` on the workers measures only during a rollout.
-  During a canary the sources stay with the old revision, and
-  a hidden node hands slots of keys to the new one (`shifting`, `wires.shift`).
-  A stage is the deployment ``NAME.STAGE`` (`rollouts.stages`).
-- A part with ``each`` has one *instance* on every device of a group (`control.instances`), with
-  `device_values` of its own. `rollouts.waves` releases a revision to them step by step,
-  `rollouts.wave_course` judges it, and `group_status` sums them up. `worker.failing_nodes` finds
+- `rollouts`: every revision enters through `rollouts.service`. The pure `rollouts.state` is stored
+  before the replicas are told. `rollouts.judge` gives **a canary's verdict** by e-values, which
+  stay valid however often they are checked. `rollouts.behavior` compares HTTP statuses, the flow's
+  `rollouts.ends` and latency, which a `probe` on the workers measures only during a rollout. During
+  a canary the sources stay with the old revision, and a hidden node hands slots of keys to the new
+  one (`canary`, `wires.shift`). A stage is the deployment ``NAME.STAGE`` (`rollouts.stages`).
+- A part with ``each`` has one *instance* on every device of a group (`control.placement_rules`),
+  with `device_values` of its own. `rollouts.waves` releases a revision to them step by step,
+  `rollouts.wave_rollout` judges it, and `group_status` sums them up. `worker.failing_nodes` finds
   an instance whose messages all fail.
-- `bundling` fixes a revision's Python environment, and `control.preparing` lets the old revision
-  run while that is built.
+- `bundle_manager` fixes a revision's Python environment, and `control.placement_rules` lets the old
+  revision run while that is built.
 - `nodes`: *fitness*, which sets the goals that a revision is judged by.
 """
 
@@ -51,9 +50,9 @@ FEATURE = Feature(
         "control.machine",
         "control.machine_events",
         "control.scaling",
-        "copies",
+        "replicas",
         "errors",
-        "gateway.declared",
+        "gateway.route_table",
         "group_status",
         "hardware",
         "lease",
@@ -66,12 +65,12 @@ FEATURE = Feature(
         "rollouts.waves",
         "service",
         "store.state",
-        "table_pieces",
+        "table_chunks",
         "uplink.pace",
         "worker.endpoint",
-        "worker.home",
+        "worker.data_directory",
         "worker.host",
-        "worker.restarting",
+        "worker.process_restart",
         "worker.worker_options",
     ),
     public=("notebook.deployment:Deployment", "notebook.deployment:deployments"),

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.features.deployments.copies import Copy, ReplicaSet
+from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet
 from vgd_kernel.model.faults import Fault, failures, summarize
 
 Json = dict[str, Any]

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder
-from vgd_kernel.features.deployments.copies import deployment_of, is_canary
 from vgd_kernel.features.deployments.origin import ROOT, Origin
+from vgd_kernel.features.deployments.replicas import deployment_of, is_canary
 from vgd_kernel.model.errors import PlatformError, Problem
 from vgd_kernel.services.cluster.card import FOLDERS, WorkerCard
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Literal
 
-from vgd_kernel.features.deployments.copies import Copy, Device, ReplicaSet
+from vgd_kernel.features.deployments.replicas import Copy, Device, ReplicaSet
 from vgd_kernel.model.faults import failures, summarize
 from vgd_kernel.services.cluster.card import describe_labels
 

@@ -15,7 +15,7 @@ from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING
 
-from vgd_kernel.features.deployments.shifting import SHIFT
+from vgd_kernel.features.deployments.canary import SHIFT
 from vgd_kernel.model.network import HttpResponse, status_counts
 from vgd_kernel.model.partitions import WIRE_OUT
 

@@ -7,8 +7,8 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
+from vgd_kernel.features.deployments.canary import SHIFT
 from vgd_kernel.features.deployments.probe import Probe
-from vgd_kernel.features.deployments.shifting import SHIFT
 from vgd_kernel.model.expand import LISTENERS
 from vgd_kernel.services.inspection import Inspection
 

@@ -14,30 +14,24 @@ from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.guard import SandboxSite
-from vgd_kernel.features.deployments.bundling import BundleManager
+from vgd_kernel.features.deployments.bundle_manager import BundleManager
 from vgd_kernel.features.deployments.condition import condition_of
-from vgd_kernel.features.deployments.control.adapting import autoscale
+from vgd_kernel.features.deployments.control.autoscaling_loop import autoscale
 from vgd_kernel.features.deployments.control.catalogue import Catalog, check_placement
 from vgd_kernel.features.deployments.control.cluster import Cluster, DaskCluster
 from vgd_kernel.features.deployments.control.controller import GROUP_SHOW_S, Controller
-from vgd_kernel.features.deployments.control.conversing import ReplicaRouter
-from vgd_kernel.features.deployments.control.describing import (
+from vgd_kernel.features.deployments.control.journals import Journal, Journals
+from vgd_kernel.features.deployments.control.machine_events import Drain, Restart, Retire, Want
+from vgd_kernel.features.deployments.control.replica_router import ReplicaRouter
+from vgd_kernel.features.deployments.control.scaling import Scaler
+from vgd_kernel.features.deployments.control.serializers import (
     describe_deployment,
     describe_devices,
     describe_worker,
     state_frame,
     with_stopped_waves,
 )
-from vgd_kernel.features.deployments.control.journals import Journal, Journals
-from vgd_kernel.features.deployments.control.machine_events import Drain, Restart, Retire, Want
-from vgd_kernel.features.deployments.control.scaling import Scaler
-from vgd_kernel.features.deployments.control.watching import REMOVED, Frame, Watchers
-from vgd_kernel.features.deployments.copies import (
-    FIRST_DEVICE,
-    ReplicaSet,
-    deployment_of,
-    replica_of,
-)
+from vgd_kernel.features.deployments.control.watchers import REMOVED, Frame, Watchers
 from vgd_kernel.features.deployments.device_values import Changes, DeviceValues
 from vgd_kernel.features.deployments.errors import (
     DeploymentStateError,
@@ -47,17 +41,23 @@ from vgd_kernel.features.deployments.errors import (
 from vgd_kernel.features.deployments.gateway.service import Gateway
 from vgd_kernel.features.deployments.group_status import listed, members
 from vgd_kernel.features.deployments.origin import Origin, stored_path
-from vgd_kernel.features.deployments.overridden import overridden_variables
 from vgd_kernel.features.deployments.planner import WORKERS_START
+from vgd_kernel.features.deployments.replicas import (
+    FIRST_DEVICE,
+    ReplicaSet,
+    deployment_of,
+    replica_of,
+)
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.service import Rollouts
-from vgd_kernel.features.deployments.rollouts.wave_course import has_group
+from vgd_kernel.features.deployments.rollouts.wave_rollout import has_group
 from vgd_kernel.features.deployments.sandboxes import DeploymentSandboxes
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.expand import environment_pairs
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.placement import MOST_REPLICAS, Placement
@@ -853,3 +853,19 @@ def _located(root: Path, path: Path) -> Path:
         if (real := Path(os.path.realpath(parent))).is_relative_to(root):
             return real / path.relative_to(parent)
     return path
+
+
+def overridden_variables(flow: Iterable[Entry], environment: Mapping[str, str]) -> Iterator[str]:
+    """Yield a warning for each variable that the flow overrides, without its (secret) value."""
+    for entry in flow:
+        for pair in environment_pairs(entry) if isinstance(entry.get("env"), list) else ():
+            if not isinstance(pair, Mapping) or (name := str(pair.get("name"))) not in environment:
+                continue
+            value = str(pair.get("value"))
+            is_passed_on = pair.get("type") in ("env", "jsonata") and name in value
+            if not is_passed_on and value != environment[name]:
+                label = entry.get("label") or entry.get("name") or entry["id"]
+                yield (
+                    f'The environment variable {name} has no effect in {entry["type"]} "{label}", '
+                    "whose own parameter takes precedence. Change or remove that parameter."
+                )

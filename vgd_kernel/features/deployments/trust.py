@@ -2,7 +2,7 @@
 
 Both travel over the existing links, so a worker never has to fetch them and needs no extra open
 port. Only a worker that was offline until its certificate expired contacts an enrollment endpoint
-(`vgd_kernel.features.deployments.worker.returning`).
+(`vgd_kernel.features.deployments.worker.renewal`).
 """
 
 from __future__ import annotations

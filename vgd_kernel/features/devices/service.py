@@ -13,9 +13,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.control.machine_events import Relabeled, Retire
-from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownWorkerError
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.uplink.pace import PACES, STANDARD
 from vgd_kernel.features.devices import clones

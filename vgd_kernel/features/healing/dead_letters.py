@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from vgd_kernel.engine.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.ledger import LOGS, Key
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
-from vgd_kernel.features.deployments.table_pieces import read_state
+from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_replica
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from vgd_kernel.features.deployments.copies import partition_of
+from vgd_kernel.features.deployments.replicas import partition_of
 from vgd_kernel.features.healing.incidents import Remedy, Step
 from vgd_kernel.features.healing.inventory import Holding
 from vgd_kernel.features.healing.readings import Observation

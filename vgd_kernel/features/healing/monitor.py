@@ -29,7 +29,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.telemetry.snapshot import Snapshot, quantile
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.copies import Copy, ReplicaSet
+    from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet
     from vgd_kernel.features.deployments.service import Deployments
 
 ANSWER_LIMIT_S = 3.0

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, assert_never
 
 from vgd_kernel.features.deployments.control.machine_events import Drain, Restart
-from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.deployments.errors import DeploymentStateError
+from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.healing.incidents import Action, Json
 from vgd_kernel.features.healing.monitor import ask_replica
 

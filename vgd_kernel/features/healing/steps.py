@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import assert_never
 
 from vgd_kernel.features.deployments.control.scaling import LIGHT_LOAD
-from vgd_kernel.features.deployments.copies import partition_of
+from vgd_kernel.features.deployments.replicas import partition_of
 from vgd_kernel.features.healing import steps
 from vgd_kernel.features.healing.incidents import Remedy, Step
 from vgd_kernel.features.healing.readings import (

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 from msgspec.structs import replace
 
-from vgd_kernel.features.deployments.copies import deployment_of
+from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.deployments.uplink.pace import STANDARD
 from vgd_kernel.features.mesh.drawing import Drawing, Report
 from vgd_kernel.features.mesh.history import History

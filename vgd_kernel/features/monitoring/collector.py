@@ -9,7 +9,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from vgd_kernel.features.deployments.copies import copy_labels, partition_of
+from vgd_kernel.features.deployments.replicas import copy_labels, partition_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.telemetry.readings import process_samples, run_samples
 from vgd_kernel.services.telemetry.snapshot import Differences, Sample, Snapshot

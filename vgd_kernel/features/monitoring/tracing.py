@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Any
 
-from vgd_kernel.features.deployments.copies import deployment_of
+from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.model.tracing import TRACE_VARIABLE, Span, Tracing

@@ -27,7 +27,7 @@ from vgd_kernel.system.tasks import cancel_and_wait
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.worker.endpoint import Endpoint
     from vgd_kernel.features.deployments.worker.host import FlowHost
-    from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
+    from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
 
 Json = dict[str, Any]
 

@@ -23,8 +23,8 @@ from vgd_kernel.features.upgrades.versions import PROJECT, Base, Installation, S
 from vgd_kernel.system.process import replace_process
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.worker.home import DataDirectory
-    from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
+    from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
+    from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
 
 logger = logging.getLogger(__name__)
 

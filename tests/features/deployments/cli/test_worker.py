@@ -8,7 +8,7 @@ import time
 import pytest
 
 from vgd_kernel.cli.main import main
-from vgd_kernel.features.deployments.worker.self_report import StatusFile
+from vgd_kernel.features.deployments.worker.status_file import StatusFile
 
 WORKER = ["tcp://127.0.0.1:8786", "--name", "edge 1", "--label", 'note=50% of "$HOME"; \\']
 

@@ -4,7 +4,7 @@ import pytest
 from plotly.graph_objects import Figure
 
 from vgd_kernel.features.deployments.notebook.deployment import Deployment
-from vgd_kernel.features.deployments.notebook.deployment_figure import COLORS, PENDING, draw
+from vgd_kernel.features.deployments.notebook.displays import COLORS, PENDING, draw
 
 
 def part(name, state, **fields):

@@ -3,12 +3,6 @@
 import pytest
 from pydantic import ValidationError
 
-from vgd_kernel.features.deployments.rollouts.course import (
-    RECALL_AFTER_S,
-    START_LIMIT_S,
-    Observation,
-    RolloutState,
-)
 from vgd_kernel.features.deployments.rollouts.goals import Goal
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.outcomes import (
@@ -17,6 +11,12 @@ from vgd_kernel.features.deployments.rollouts.outcomes import (
     Outcome,
     figures,
     last_good,
+)
+from vgd_kernel.features.deployments.rollouts.state import (
+    RECALL_AFTER_S,
+    START_LIMIT_S,
+    Observation,
+    RolloutState,
 )
 
 GOALS = [Goal()]

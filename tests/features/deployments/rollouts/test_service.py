@@ -15,7 +15,7 @@ from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.rollouts import behavior
 from vgd_kernel.features.deployments.rollouts import service as rollouts
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
-from vgd_kernel.features.deployments.store.copies import CopyTable
+from vgd_kernel.features.deployments.store.replicas import CopyTable
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.monitoring.collector import ClusterSamples
 from vgd_kernel.model.placement import Placement

@@ -2,8 +2,8 @@
 
 import pytest
 
-from vgd_kernel.features.deployments.rollouts.splitting import STATE_STAYS, plan_split
-from vgd_kernel.features.deployments.shifting import is_shift, side_by_side
+from vgd_kernel.features.deployments.canary import is_shift, side_by_side
+from vgd_kernel.features.deployments.rollouts.split_plan import STATE_STAYS, plan_split
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model import installed
 from vgd_kernel.model.partitions import cut

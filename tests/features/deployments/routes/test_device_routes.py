@@ -6,7 +6,7 @@ from functools import partial
 import rest_server
 from waiting import until
 
-from vgd_kernel.features.deployments.worker.home import DataDirectory
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 
 DEVICE = "/devices/{name}"
 

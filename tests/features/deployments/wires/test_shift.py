@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from vgd_kernel.features.deployments.shifting import SLOTS
+from vgd_kernel.features.deployments.canary import SLOTS
 from vgd_kernel.features.deployments.wires.shift import Shift
 from vgd_kernel.model.errors import MessageError
 

@@ -73,7 +73,7 @@ def run(arguments: argparse.Namespace) -> int:
     settings = read_settings(Path.cwd())
     folder = security_folder(settings) / "authority"
     if arguments.part == "join":
-        from vgd_kernel.features.deployments.joining import join
+        from vgd_kernel.features.deployments.enrollment import join
 
         joined = asyncio.run(
             join(arguments.invitation, identity_folder(settings), mesh=settings.mesh)

@@ -10,8 +10,8 @@ from vgd_kernel.cli import durations
 from vgd_kernel.cli.pairs import read_pair, read_pairs
 from vgd_kernel.cli.remote import print_rows, server
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.deployments.cli.formatting import promotion_lines
 from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report, runs_on_group
-from vgd_kernel.features.deployments.cli.rollout_texts import promotion_lines
 
 NAME = "promote"
 HELP = "show the differences, then deploy a tested flow to a stage with that stage's values"

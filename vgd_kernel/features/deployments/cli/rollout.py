@@ -11,14 +11,13 @@ from typing import TYPE_CHECKING, Any, get_args
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.deployments.cli.rollout_texts import figure_texts, follow, percent
+from vgd_kernel.features.deployments.cli.formatting import figure_texts, follow, percent, url_lines
 from vgd_kernel.features.deployments.rollouts.model import (
     DEFAULT_ROLLOUT,
     STRATEGIES,
     Aspect,
     Rollout,
 )
-from vgd_kernel.features.deployments.urls import url_lines
 from vgd_kernel.model.faults import shown
 
 if TYPE_CHECKING:

@@ -8,6 +8,7 @@ import json
 import logging
 import os
 import sys
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -16,13 +17,15 @@ from vgd_kernel.cli import durations
 from vgd_kernel.cli.ending import end_for_certain
 from vgd_kernel.cli.pairs import read_pairs
 from vgd_kernel.feature import parts
-from vgd_kernel.features.deployments.cli.worker_network import proxy_of, with_network
 from vgd_kernel.model.errors import FlowError, PlatformError
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.uplink.dialing import Proxy
-    from vgd_kernel.features.deployments.worker.home import DataDirectory
+    from vgd_kernel.features.deployments.uplink.dialer import Proxy
+    from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
+    from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
     from vgd_kernel.services.security.identity import Identity
+    from vgd_kernel.settings import Settings
+
 
 NAME = "worker"
 HELP = "start a worker that runs flows and Dask tasks on this machine"
@@ -176,7 +179,7 @@ def run(arguments: argparse.Namespace) -> int:
 def _run_worker(
     arguments: argparse.Namespace, labels: dict[str, str], resources: dict[str, float]
 ) -> int:
-    from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
+    from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
     from vgd_kernel.services.discretion import print_no_secrets
     from vgd_kernel.services.telemetry.logs import json_handler
     from vgd_kernel.settings import (
@@ -260,7 +263,7 @@ def _secrets_folder() -> Path:
 
 def _wire_logs(arguments: argparse.Namespace, scheduler: str, identity: Identity | None) -> Path:
     """Return the folder for wire logs, which does not depend on the worker's name."""
-    from vgd_kernel.features.deployments.worker.home import wire_logs_folder
+    from vgd_kernel.features.deployments.worker.data_directory import wire_logs_folder
     from vgd_kernel.features.deployments.worker.worker_options import used_identity
 
     if arguments.scratch and (arguments.embedded or arguments.ephemeral):
@@ -273,7 +276,11 @@ def _open_data_directory(
     arguments: argparse.Namespace, scheduler: str, identity: Identity | None
 ) -> DataDirectory | None:
     """Open the worker's data directory. The same command line always gets the same folder."""
-    from vgd_kernel.features.deployments.worker.home import DataDirectory, digest, home_folder
+    from vgd_kernel.features.deployments.worker.data_directory import (
+        DataDirectory,
+        digest,
+        home_folder,
+    )
     from vgd_kernel.features.deployments.worker.worker_options import used_identity
 
     if arguments.embedded or arguments.ephemeral:
@@ -302,7 +309,7 @@ def _find_cluster(
     folder, mesh = arguments.identity or identity_folder(settings), settings.mesh
     identity = None
     if arguments.join or arguments.identity or folder.exists():
-        from vgd_kernel.features.deployments.joining import join
+        from vgd_kernel.features.deployments.enrollment import join
         from vgd_kernel.services.security.identity import Identity
 
         enroll = partial(join, arguments.join, folder, mesh=mesh, host=arguments.host, proxy=proxy)
@@ -327,3 +334,57 @@ def _amount(key: str, text: str) -> float:
         raise FlowError(
             f"The resource {key} must be a number, such as 2, but got {text!r}."
         ) from None
+
+
+def proxy_of(arguments: argparse.Namespace, settings: Settings) -> Proxy | None:
+    """Return the HTTP proxy for connections to the server, if any."""
+    if arguments.embedded:
+        return None
+    from vgd_kernel.features.deployments.uplink.dialer import Proxy
+    from vgd_kernel.settings import process_environment
+
+    url = arguments.proxy or settings.cluster.worker_proxy.get_secret_value()
+    return Proxy.choose(url, process_environment())
+
+
+def with_network(
+    options: WorkerOptions, arguments: argparse.Namespace, settings: Settings, proxy: Proxy | None
+) -> WorkerOptions:
+    """Return the options with their port and dial-out settings filled in.
+
+    Raises:
+        FlowError: The worker must dial out, but that is disabled or it has not joined a server.
+    """
+    if arguments.embedded:  # the settings are its server's
+        return replace(options, port=arguments.port or 0)
+    from vgd_kernel.features.deployments.uplink.dialer import is_url
+    from vgd_kernel.features.deployments.worker.worker_options import used_identity
+
+    cluster, mesh = settings.cluster, settings.mesh
+    identity = used_identity(options.scheduler, options.identity)
+    join_addresses = identity.doors if identity else []
+    dial_out = "on" if arguments.dial_out else cluster.dial_out
+    metered = arguments.metered or cluster.metered
+    if metered or (proxy and not proxy.is_fallback) or any(map(is_url, join_addresses)):
+        if dial_out == "off":
+            raise FlowError(
+                "A worker with a metered link or a proxy has to dial out, but VGD_DIAL_OUT is off. "
+                "Remove that setting."
+            )
+        dial_out = "on"
+    if dial_out == "on" and not join_addresses:
+        raise FlowError(
+            "This worker cannot dial out, because it has not joined a server. Pass --join with a "
+            "token from `vgd ca token`."
+        )
+    if metered and mesh.mesh == "auto":  # its members probe each other every second
+        mesh = mesh.model_copy(update={"mesh": "off"})
+    return replace(
+        options,
+        dial_out=dial_out,
+        metered=metered,
+        proxy=proxy,
+        port=cluster.worker_port if arguments.port is None else arguments.port,
+        mesh=mesh,
+        has_task_cluster=bool(cluster.tasks),
+    )

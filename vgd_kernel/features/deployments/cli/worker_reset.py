@@ -9,8 +9,12 @@ import tempfile
 from pathlib import Path
 
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.deployments.joining import JOINED_BY, SCHEDULER
-from vgd_kernel.features.deployments.worker.home import home_folder, is_in_use, wire_logs_folder
+from vgd_kernel.features.deployments.enrollment import JOINED_BY, SCHEDULER
+from vgd_kernel.features.deployments.worker.data_directory import (
+    home_folder,
+    is_in_use,
+    wire_logs_folder,
+)
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.identity import DOORS, FILES, Identity
 from vgd_kernel.settings import identity_folder, read_settings

@@ -23,8 +23,8 @@ from vgd_kernel.features.deployments.control.catalogue import Catalog
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import receivers_of
-from vgd_kernel.features.deployments.copies import copy_id, deployment_of, replica_of
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.replicas import copy_id, deployment_of, replica_of
 from vgd_kernel.features.deployments.wires.backlogs import STALLED_S
 from vgd_kernel.features.deployments.wires.run_wires import LOSS_SHOWN_S
 from vgd_kernel.model.errors import VgdError

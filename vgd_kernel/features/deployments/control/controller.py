@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import logging
+import os
 import signal
 import sqlite3
 import time
@@ -13,13 +14,14 @@ from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+import psutil  # type: ignore[import-untyped]  # it has no types
+
 from vgd_kernel.features.deployments.activity import ActivityReader
-from vgd_kernel.features.deployments.bundling import BundleManager
+from vgd_kernel.features.deployments.bundle_manager import BundleManager
 from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
 from vgd_kernel.features.deployments.control.catalogue import Catalog, DeploymentSpec
-from vgd_kernel.features.deployments.control.ending import has_ended
 from vgd_kernel.features.deployments.control.journals import Journals
-from vgd_kernel.features.deployments.control.leading import Leadership
+from vgd_kernel.features.deployments.control.leadership import Leadership
 from vgd_kernel.features.deployments.control.legacy_faults import watch_legacy, with_faults
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.machine_events import (
@@ -47,18 +49,18 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StopOn,
 )
 from vgd_kernel.features.deployments.control.orders import Orders
-from vgd_kernel.features.deployments.control.seating import why_busy
+from vgd_kernel.features.deployments.control.placement_rules import why_busy
 from vgd_kernel.features.deployments.control.unreachable import UnreachableWorkers
 from vgd_kernel.features.deployments.control.uplinks import Uplinks
-from vgd_kernel.features.deployments.control.wirer import WiringPublisher
-from vgd_kernel.features.deployments.copies import deployment_of
+from vgd_kernel.features.deployments.control.wiring_publisher import WiringPublisher
 from vgd_kernel.features.deployments.errors import WorkerBusyError, WorkerRefusedError
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, lease_s
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import modules_of
-from vgd_kernel.features.deployments.states import StateWriter
-from vgd_kernel.features.deployments.store.copies import CopyTable, PlacedCopy
+from vgd_kernel.features.deployments.replicas import deployment_of
+from vgd_kernel.features.deployments.state_sync import StateWriter
 from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.vitals import Vitals, poll_vitals
 from vgd_kernel.model.errors import WorkerLostError
@@ -68,7 +70,7 @@ from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.card import RESTART, WorkerCard
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store
-from vgd_kernel.system.process import describe_exit
+from vgd_kernel.system.process import describe_exit, runs
 from vgd_kernel.system.signals import KILL
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
@@ -76,6 +78,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
     from vgd_kernel.features.edge.tables.relaying import TableRelay
     from vgd_kernel.features.serving.registry import Registry
+
 
 RETRY_S = 2.0
 """The retry interval for a worker that was unreachable when the server started."""
@@ -260,7 +263,7 @@ class Controller:
             return False
         rejection = self.machine.rejected.get(card.name)
         is_refused = rejection is not None and rejection.card.address == card.address
-        ended = await has_ended(card, spare=is_refused and not card.embedded)
+        ended = await has_exited(card, spare=is_refused and not card.embedded)
         if ended and is_refused:
             await self.post(Rejected(card)).wait()
         return not ended
@@ -372,7 +375,7 @@ class Controller:
         self._on_lost(card)
         code = await self._exit_code(card) if card.embedded else None
         has_stopped = link.has_shut_down and (bool(card.uplink) or card.can(RESTART))
-        ended = code is not None or has_stopped or await has_ended(card)
+        ended = code is not None or has_stopped or await has_exited(card)
         cause, lost_at = _cause(link, code), time.monotonic()
         if link.has_shut_down and not card.embedded:  # an embedded one has an exit code
             cause, active = "stopped", frozenset()
@@ -532,3 +535,67 @@ def _cause(link: Link, exit_code: int | None) -> Cause:
     if exit_code is None:
         return "unknown"
     return "stopped" if -exit_code in (0, signal.SIGTERM, KILL) else "crash"
+
+
+REFUSAL_LIMIT_S = 1.0
+"""A reachable machine refuses a connection to a closed port immediately."""
+
+GRACE_S = 0.5
+"""Time for a local worker to exit by itself before it is killed."""
+
+
+async def has_exited(card: WorkerCard, *, spare: bool = False) -> bool:
+    """Return whether a lost worker has exited; False if that cannot be determined.
+
+    A local worker is killed unless ``spare`` is set. A remote worker has exited if its machine
+    refuses connections to its port.
+    """
+    if card.uplink:
+        return False
+    if not is_loopback(card.host):
+        return await _refuses(card)
+    if card.can(RESTART) and await _refuses(card):
+        return True  # after a restart, its process ID belongs to its successor
+    return await asyncio.to_thread(_kill_local, card.pid, spare=spare)
+
+
+async def _refuses(card: WorkerCard) -> bool:
+    try:
+        async with asyncio.timeout(REFUSAL_LIMIT_S):
+            _, writer = await asyncio.open_connection(card.host, card.port)
+    except ConnectionRefusedError:
+        return True
+    except (OSError, TimeoutError):
+        return False
+    writer.close()
+    return False
+
+
+def _kill_local(pid: int, *, spare: bool) -> bool:
+    """Kill a local worker and wait for it to exit."""
+    if pid == os.getpid():
+        return True  # it runs in this process, and has closed its connections by itself
+    try:
+        process = psutil.Process(pid)
+        command = process.cmdline()
+        if "worker" not in command or not any("vgd" in part for part in command):
+            return True  # its PID was reused
+        if spare:
+            return not runs(process)
+        if not _exits_within(process, GRACE_S):
+            process.kill()
+    except psutil.NoSuchProcess:
+        return True
+    except psutil.AccessDenied:
+        return False
+    return _exits_within(process, GRACE_S)
+
+
+def _exits_within(process: psutil.Process, limit_s: float) -> bool:
+    """Wait for a process to exit without reaping it, because we may be its parent."""
+    deadline = time.monotonic() + limit_s
+    while runs(process):
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(0.01)
+    return True

@@ -20,7 +20,7 @@ from typing import IO, TYPE_CHECKING, Any
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.features.deployments.announcing import await_card
+from vgd_kernel.features.deployments.card_file import await_card
 from vgd_kernel.features.deployments.control.dashboard import Dashboard
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.hosts import is_loopback

@@ -14,8 +14,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.control.machine_events import Reported
-from vgd_kernel.features.deployments.copies import Copy, deployment_of
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.replicas import Copy, deployment_of
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.model.errors import Problem, VgdError
 from vgd_kernel.model.faults import Fault

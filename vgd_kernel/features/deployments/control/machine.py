@@ -1,6 +1,6 @@
 """The placement state machine, which decides where each replica runs. No I/O, no clock.
 
-Each replica (see `vgd_kernel.features.deployments.copies`) is in one phase:
+Each replica (see `vgd_kernel.features.deployments.replicas`) is in one phase:
 
     stopped   not wanted                     -> settling | waiting | starting   when wanted
     settling  wanted; the server has just started and is looking for a worker that still runs it
@@ -34,9 +34,9 @@ unreachable knows of no lease, because the previous server may have released it 
 pod of a Kubernetes StatefulSet, a single-instance replica then waits until that worker returns or
 is known to have exited, or until a user stops and starts the deployment.
 
-That is the rule ``once``; a placement may choose another (`deployments.control.pinning`). A pinned
-replica stays missing until its worker returns, at any address. The instances of a group are always
-pinned.
+That is the rule ``once``; a placement may choose another (`deployments.control.offline_policy`). A
+pinned replica stays missing until its worker returns, at any address. The instances of a group are
+always pinned.
 """
 
 from __future__ import annotations
@@ -47,12 +47,6 @@ from typing import Any
 
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.deployments.condition import faults_of
-from vgd_kernel.features.deployments.control.instances import (
-    OFFLINE,
-    STOPS_LATER,
-    enroll,
-    why_unfit,
-)
 from vgd_kernel.features.deployments.control.machine_events import (
     NEVER_SEEN,
     Building,
@@ -86,24 +80,28 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StopOn,
     Want,
 )
-from vgd_kernel.features.deployments.control.pinning import OfflinePolicy, why_pinned
-from vgd_kernel.features.deployments.control.preparing import prepare
-from vgd_kernel.features.deployments.control.seating import (
+from vgd_kernel.features.deployments.control.offline_policy import OfflinePolicy, why_pinned
+from vgd_kernel.features.deployments.control.placement_rules import (
+    OFFLINE,
+    STOPS_LATER,
     awaits_image,
+    enroll,
     free_capacity,
     may_stay,
+    prepare,
     why_missing,
     why_refused,
+    why_unfit,
 )
 from vgd_kernel.features.deployments.control.suspects import MEMORY_S, Diagnosis, Suspects
-from vgd_kernel.features.deployments.copies import (
+from vgd_kernel.features.deployments.planner import WORKERS_START, Candidate, Requirements, plan
+from vgd_kernel.features.deployments.replicas import (
     Copy,
     Device,
     ReplicaSet,
     deployment_of,
     machine_of,
 )
-from vgd_kernel.features.deployments.planner import WORKERS_START, Candidate, Requirements, plan
 from vgd_kernel.model.faults import failures, summarize
 from vgd_kernel.model.placement import WhenAlone
 from vgd_kernel.services.cluster.card import WorkerCard

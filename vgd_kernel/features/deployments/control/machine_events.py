@@ -1,7 +1,7 @@
 """The placement machine's inputs (events) and outputs (effects).
 
 ``name`` is a deployment's name in `Load`, `Want`, `Forget` and `Show`, and otherwise a replica's ID
-(see `vgd_kernel.features.deployments.copies`).
+(see `vgd_kernel.features.deployments.replicas`).
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.features.deployments.copies import Part
+from vgd_kernel.features.deployments.replicas import Part
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.placement import WhenAlone
 from vgd_kernel.services.cluster.card import WorkerCard

@@ -8,7 +8,7 @@ import logging
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
-from vgd_kernel.features.deployments.bundling import BundleManager
+from vgd_kernel.features.deployments.bundle_manager import BundleManager
 from vgd_kernel.features.deployments.condition import faults_of
 from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
 from vgd_kernel.features.deployments.control.journals import Journals
@@ -27,14 +27,14 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StartOn,
     StopOn,
 )
-from vgd_kernel.features.deployments.control.wirer import WiringPublisher
-from vgd_kernel.features.deployments.copies import deployment_of, partition_of
+from vgd_kernel.features.deployments.control.wiring_publisher import WiringPublisher
 from vgd_kernel.features.deployments.folders import problems_of_old_worker
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.modules import named_for
 from vgd_kernel.features.deployments.packages import bring_packages
-from vgd_kernel.features.deployments.states import StateWriter, split_state, to_rows
+from vgd_kernel.features.deployments.replicas import deployment_of, partition_of
+from vgd_kernel.features.deployments.state_sync import StateWriter, split_state, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
-from vgd_kernel.features.deployments.type_names import named_for
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.shipping import ship
 from vgd_kernel.model.errors import FlowError, VgdError

@@ -33,7 +33,7 @@ PAUSE_S = 10.0
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class WorkerLoad:
     """The load of an embedded worker.
 
     Attributes:
@@ -97,7 +97,7 @@ class Scaler:
         self._calm_since: float | None = None
         self._quiet_until = 0.0
 
-    def look(self, readings: Sequence[Reading], now_s: float) -> Step | None:
+    def look(self, readings: Sequence[WorkerLoad], now_s: float) -> Step | None:
         """Return the next step, or None, given all embedded workers and the monotonic time."""
         emptied = next((r for r in readings if r.draining and not r.queued), None)
         if emptied is not None:
@@ -116,7 +116,7 @@ class Scaler:
         return step
 
     def _choose(
-        self, working: Sequence[Reading], overloaded: Sequence[Reading], now_s: float
+        self, working: Sequence[WorkerLoad], overloaded: Sequence[WorkerLoad], now_s: float
     ) -> Step | None:
         for reading in overloaded:
             if (

@@ -19,7 +19,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 
 from vgd_kernel.features.deployments.control.machine_events import Lost
-from vgd_kernel.features.deployments.copies import deployment_of
+from vgd_kernel.features.deployments.replicas import deployment_of
 
 MEMORY_S = 3600.0
 """How long a replica stays a suspect."""

@@ -29,7 +29,7 @@ from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.leading import Leadership
+    from vgd_kernel.features.deployments.control.leadership import Leadership
     from vgd_kernel.features.deployments.uplink.carrier import Streams
     from vgd_kernel.services.security.identity import Identity
     from vgd_kernel.services.security.names import Peer

@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from typing import Any
 
-from vgd_kernel.features.deployments.copies import Copy, ReplicaSet, partition_of
-from vgd_kernel.features.deployments.shifting import Split, is_shift
+from vgd_kernel.features.deployments.canary import Split, is_shift
+from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.wires import TO_ALL
 from vgd_kernel.features.deployments.wires.shift import RECALLED
 from vgd_kernel.model.partitions import Crossing

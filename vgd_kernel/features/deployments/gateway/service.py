@@ -17,11 +17,16 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.deployments.copies import Copy, deployment_of
 from vgd_kernel.features.deployments.errors import RouteConflictError
-from vgd_kernel.features.deployments.gateway.declared import Route, declared_routes
 from vgd_kernel.features.deployments.gateway.ports import Ports
-from vgd_kernel.features.deployments.gateway.table import RouteTable, Row, qualified_prefix
+from vgd_kernel.features.deployments.gateway.route_table import (
+    Route,
+    RouteTable,
+    Row,
+    declared_routes,
+    qualified_prefix,
+)
+from vgd_kernel.features.deployments.replicas import Copy, deployment_of
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.model.network import AsgiApp

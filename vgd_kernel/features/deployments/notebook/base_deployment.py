@@ -16,12 +16,10 @@ from vgd_kernel.cli.progress import Progress
 from vgd_kernel.feature import extended
 from vgd_kernel.features.agents.notebook.offer import Offer
 from vgd_kernel.features.agents.offers import address_of_entry
-from vgd_kernel.features.deployments.cli.rollout_texts import follow
-from vgd_kernel.features.deployments.notebook.deployment_figure import draw, part_name
-from vgd_kernel.features.deployments.notebook.rollouts import History, Promotion
+from vgd_kernel.features.deployments.cli.formatting import follow, url_lines
+from vgd_kernel.features.deployments.notebook.displays import History, Promotion, draw, part_name
 from vgd_kernel.features.deployments.planner import WORKERS_START
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout
-from vgd_kernel.features.deployments.urls import url_lines
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError

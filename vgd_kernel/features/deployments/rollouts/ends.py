@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 
 from pydantic import BaseModel
 
-from vgd_kernel.features.deployments.rollouts.splitting import mention, running_nodes
+from vgd_kernel.features.deployments.rollouts.split_plan import mention, running_nodes
 from vgd_kernel.model.expand import LISTENERS
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.homes import texts_of

@@ -24,7 +24,7 @@ class _Watch:
     down_s: float = 0.0
 
 
-class History:
+class OutcomeHistory:
     """The outcomes of all revisions. Use it on one loop."""
 
     def __init__(self, table: OutcomeTable, clock: Callable[[], float]) -> None:

@@ -14,10 +14,10 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, Field
 
-from vgd_kernel.features.deployments.rollouts.course import RolloutState, Ruling
 from vgd_kernel.features.deployments.rollouts.judge import Check
 from vgd_kernel.features.deployments.rollouts.model import Strategy
-from vgd_kernel.features.deployments.rollouts.wave_course import WaveRollout
+from vgd_kernel.features.deployments.rollouts.state import RolloutState, Ruling
+from vgd_kernel.features.deployments.rollouts.wave_rollout import WaveRollout
 
 DAY_S = 86_400
 

@@ -16,26 +16,26 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.deployments.canary import canary_partition
 from vgd_kernel.features.deployments.control.catalogue import Catalog
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.machine_events import Restart
-from vgd_kernel.features.deployments.copies import ReplicaSet, copy_id, is_canary, partition_of
 from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.group_status import listed
+from vgd_kernel.features.deployments.replicas import ReplicaSet, copy_id, is_canary, partition_of
 from vgd_kernel.features.deployments.rollouts.behavior import Behavior
-from vgd_kernel.features.deployments.rollouts.course import RolloutState
 from vgd_kernel.features.deployments.rollouts.ends import ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Goal, goals_of
-from vgd_kernel.features.deployments.rollouts.history import History
+from vgd_kernel.features.deployments.rollouts.history import OutcomeHistory
 from vgd_kernel.features.deployments.rollouts.judge import Check, Trial, health
-from vgd_kernel.features.deployments.rollouts.looking import left_out, observe, split_of
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.features.deployments.rollouts.observation import left_out, observe, split_of
 from vgd_kernel.features.deployments.rollouts.outcomes import Outcome, last_good
 from vgd_kernel.features.deployments.rollouts.readings import Readings
-from vgd_kernel.features.deployments.rollouts.splitting import SplitPlan, plan_split
-from vgd_kernel.features.deployments.rollouts.wave_course import WaveRollout, has_group, staging_of
-from vgd_kernel.features.deployments.shifting import canary_partition
+from vgd_kernel.features.deployments.rollouts.split_plan import SplitPlan, plan_split
+from vgd_kernel.features.deployments.rollouts.state import RolloutState
+from vgd_kernel.features.deployments.rollouts.wave_rollout import WaveRollout, has_group, staging_of
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
 from vgd_kernel.model.errors import FlowError
@@ -126,7 +126,7 @@ class Rollouts:
         self._controller = controller
         self._journals = journals
         self._clock = clock
-        self._history = History(store[OutcomeTable], clock)
+        self._history = OutcomeHistory(store[OutcomeTable], clock)
         self._monitors: dict[str, Monitor] = {}
         self.server_faults: Callable[[str], Sequence[Fault]] = lambda name: ()
 

@@ -14,11 +14,14 @@ from vgd_kernel.app import Platform, check_flow
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.features.audit.differences import NODES, Facts, Hidden
 from vgd_kernel.features.audit.extension import StoredWatch, node_facts
+from vgd_kernel.features.deployments.control.machine_events import Move
 from vgd_kernel.features.deployments.device_values import Changes
+from vgd_kernel.features.deployments.replicas import partition_of
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.placement import Placement
@@ -221,6 +224,45 @@ class DeploymentWatch(StoredWatch):
 
 
 WATCHES = [("deployment", DeploymentWatch)]
+
+
+class StatusHandler(VGDHandler):
+    """``/deployments/{name}/status``."""
+
+    @allowed("deployments:read", share="deployment")
+    async def get(self, name: str) -> None:
+        """Return the deployment and, while it runs, each node's counters and status."""
+        deployments = (await self.platform())[Deployments]
+        self.answer(await deployments.status(name))
+
+
+class MoveBody(Body):
+    """The replica to move."""
+
+    replica: int
+    partition: str = MAIN
+
+
+class MoveHandler(VGDHandler):
+    """``/deployments/{name}/move``."""
+
+    @allowed("workers:change")
+    async def post(self, name: str) -> None:
+        """Move a replica to the best other worker that fits; without one it stays."""
+        body = self.body(MoveBody)
+        deployments = (await self.platform())[Deployments]
+        deployments.describe(name)
+        item = deployments.controller.machine.items.get(name)
+        copies = {(partition_of(c.id), c.replica): c.id for c in (item.wanted() if item else ())}
+        if (body.partition, body.replica) not in copies:
+            raise FlowError(
+                f'"{name}" has no replica {body.replica} of partition "{body.partition}". Check '
+                "the deployment's status for its replicas."
+            )
+        await deployments.controller.post(Move(copies[body.partition, body.replica])).wait()
+        self.answer(deployments.describe(name))
+
+
 ROUTES = [
     ("/deployments", DeploymentsHandler),
     ("/deployments/{name}", DeploymentHandler),
@@ -229,4 +271,6 @@ ROUTES = [
     ("/deployments/{name}/stop", StopHandler),
     ("/deployments/{name}/scale", ScaleHandler),
     ("/deployments/{name}/rollback", RollbackHandler),
+    ("/deployments/{name}/move", MoveHandler),
+    ("/deployments/{name}/status", StatusHandler),
 ]

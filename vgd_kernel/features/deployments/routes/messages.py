@@ -83,7 +83,22 @@ class QuestionsHandler(VGDHandler):
         self.answer({"value": value if is_marked else with_null_cells(value)})
 
 
+class LogsHandler(VGDHandler):
+    """``/deployments/{name}/logs``."""
+
+    @allowed("deployments:read", share="deployment")
+    async def get(self, name: str) -> None:
+        """Return the lines after a sequence number, optionally waiting for the first."""
+        deployments = (await self.platform())[Deployments]
+        after = int(self.query_number("after", 0))
+        wait_s = self.query_number("wait_s", 0, most=MAX_WAIT_S, unit="s")
+        records = await deployments.journal(name).wait("log", after=after, timeout_s=wait_s)
+        logs = [{"seq": record.seq, **record.body} for record in records]
+        self.answer({"logs": logs, "next": records[-1].seq if records else after})
+
+
 ROUTES = [
     ("/deployments/{name}/messages", MessagesHandler),
     ("/deployments/{name}/questions", QuestionsHandler),
+    ("/deployments/{name}/logs", LogsHandler),
 ]

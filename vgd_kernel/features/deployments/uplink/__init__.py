@@ -1,6 +1,6 @@
 """The one connection of a device that only dials out.
 
-From the outside in: TCP, through an HTTP proxy if needed (`dialing`); a WebSocket, which a reverse
+From the outside in: TCP, through an HTTP proxy if needed (`dialer`); a WebSocket, which a reverse
 proxy can forward; mutual TLS between device and server (both in `carrier`); and streams that either
 side opens (`multiplexer`). A proxy sees only TLS records. `pace` has the timing.
 """

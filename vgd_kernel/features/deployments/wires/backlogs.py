@@ -63,12 +63,12 @@ class Backlog:
         """Stop sending, and return some of the oldest messages; None while they are being read."""
         self.lane.lead(None)
         batch = self.lane.outlet.peek(count)
-        self.lane.tell(Retry())
+        self.lane.dispatch(Retry())
         return batch
 
     def remove(self, upto: int) -> None:
         """Delete the messages up to a number."""
-        self.lane.tell(Ack(self.lane.number, upto))
+        self.lane.dispatch(Ack(self.lane.number, upto))
 
     def press(self, lane: Lane, *, full: bool) -> None:
         """Do nothing: it has no sources."""

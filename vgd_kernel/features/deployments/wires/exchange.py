@@ -294,7 +294,7 @@ class Exchange:
         self._open_relay, self.uplink = open_relay, uplink
         if not self.relay_port:
             self.relay_port = listen_for_relay(self._router)
-            self._socket.look_soon()
+            self._socket.poll_soon()
         self.use_detours(self._open_detour)
 
     def _detour(self, peer: Peer, public_key: bytes) -> Detour | None:

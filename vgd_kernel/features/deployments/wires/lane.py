@@ -89,7 +89,7 @@ class Lane:
         self._begin: Callable[[int, int], Open]
         self._plain = plain
         self.call_soon = asyncio.get_running_loop().call_soon
-        self.given: list[Parcel] = []
+        self.pending: list[Parcel] = []
         self.arrow = False
         self._last_with_arrow = self.outlet.last  # later ones are packed for this receiver
         self._waiters: deque[tuple[int, Callable[[], None]]] = deque()
@@ -108,7 +108,7 @@ class Lane:
         """Report the lane's state to the receiver and the owner, after `attach`."""
         self.owner.press(self, full=self.outlet.full)
         self.renew()
-        self.tell(Retry())
+        self.dispatch(Retry())
 
     @property
     def away_s(self) -> float:
@@ -117,16 +117,16 @@ class Lane:
 
     def give(self, parcel: Parcel) -> None:
         """Queue a message; it is batched with all others before the loop's next iteration."""
-        self.given.append(parcel)
-        if len(self.given) == 1:
+        self.pending.append(parcel)
+        if len(self.pending) == 1:
             self.call_soon(self.flush)
 
     def flush(self) -> None:
         """Send the queued messages."""
-        if self.given:
-            parcels, self.given = self.given, []
+        if self.pending:
+            parcels, self.pending = self.pending, []
             self.taken += len(parcels)
-            self.tell(Enqueued(parcels))
+            self.dispatch(Enqueued(parcels))
 
     def when_settled(self, call: Callable[[], None]) -> bool:
         """Call back once all messages so far are settled; False if they already are."""
@@ -150,7 +150,7 @@ class Lane:
             return
         if self._link is not None:
             self._link.leave(self)
-            self.tell(Disconnected())
+            self.dispatch(Disconnected())
         self._link = link
         if link is not None:
             link.join(self)
@@ -167,7 +167,7 @@ class Lane:
     def renew(self) -> None:
         """Resend Open, because the epoch or the receiving replica has changed."""
         if self._link is not None and self._link.connected:
-            self.tell(Connected())
+            self.dispatch(Connected())
 
     def greeted(self, *, arrow: bool) -> None:
         """Record whether the receiver supports Arrow; earlier parcels are repacked if needed."""
@@ -175,7 +175,7 @@ class Lane:
             return
         self.arrow = arrow
         if not arrow:
-            self._last_with_arrow = self.outlet.last + len(self.given)
+            self._last_with_arrow = self.outlet.last + len(self.pending)
         self.owner.greeted()
 
     def answered(self, answer: Answer) -> None:
@@ -186,7 +186,7 @@ class Lane:
         """Report that the other worker rejects this worker's connections."""
         self.owner.refused(reason)
 
-    def tell(self, event: Event) -> None:
+    def dispatch(self, event: Event) -> None:
         """Apply an event to the outlet, and execute its effects."""
         if self._is_closed:
             return
@@ -230,8 +230,8 @@ class Lane:
         if synced.error and not self._is_closed:
             if self._retry is not None:
                 self._retry.cancel()
-            self._retry = asyncio.get_running_loop().call_later(RETRY_S, self.tell, Retry())
-        self.tell(synced)
+            self._retry = asyncio.get_running_loop().call_later(RETRY_S, self.dispatch, Retry())
+        self.dispatch(synced)
 
     def _send(self, frame: ToReceiver, *more: bytes) -> None:
         if self._link is not None:  # anything lost with a connection is resent on the next

@@ -199,7 +199,7 @@ class PeerLink:
         self._lanes[lane.number] = lane
         self._settled_before[lane.number] = lane.outlet.settled
         if self.connected:
-            lane.tell(Connected())
+            lane.dispatch(Connected())
 
     def reopen(self) -> None:
         """Open all lanes again: a receiver listens only to the sender that opened one last."""
@@ -247,13 +247,13 @@ class PeerLink:
         if before is not None:
             self._in_use = None
             for lane in tuple(self._lanes.values()):
-                lane.tell(Disconnected())
+                lane.dispatch(Disconnected())
         if best is not None:
             self._in_use, self._refusals = best, 0
             if self.via:
                 logger.warning("Reaching the worker at %s via %s", self._peer.address, self.via)
             for lane in tuple(self._lanes.values()):
-                lane.tell(Connected())
+                lane.dispatch(Connected())
 
     def _refused(self, reason: str) -> None:
         self._refusals += 1
@@ -297,7 +297,7 @@ class PeerLink:
         else:
             if isinstance(frame, Welcome):
                 lane.greeted(arrow=frame.arrow)
-            lane.tell(frame)
+            lane.dispatch(frame)
 
     def close(self) -> None:
         self.close_detour()

@@ -238,7 +238,7 @@ class RunWires:
         for id in [id for id in self._wires if self._run.plan_of(id) is None]:
             wire = self._wires.pop(id)
             self._end_shift(id)
-            self._taken_before += wire.taken + sum(len(lane.given) for lane in wire.lanes[:1])
+            self._taken_before += wire.taken + sum(len(lane.pending) for lane in wire.lanes[:1])
             wire.close()
 
     def faults(self) -> list[Fault]:

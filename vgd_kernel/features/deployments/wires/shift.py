@@ -2,7 +2,7 @@
 
 Each slot belongs to one side. When slots change sides, their messages are held until the previous
 side has handled everything that it got. So no key is processed by both sides at the same time, and
-each stays in order. Other slots are not affected. See `vgd_kernel.features.deployments.shifting`.
+each stays in order. Other slots are not affected. See `vgd_kernel.features.deployments.canary`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any
 
-from vgd_kernel.features.deployments.shifting import SLOTS
+from vgd_kernel.features.deployments.canary import SLOTS
 from vgd_kernel.features.deployments.wires.lane import when_all
 from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send

@@ -78,7 +78,7 @@ class LoopSocket:
         self._is_scheduled = False
         self._selector = selector_of(self._loop)
         self._selector.add_reader(self._descriptor, self._poll)
-        self.look_soon()
+        self.poll_soon()
 
     def send(self, frames: Sequence[Any]) -> bool:
         """Send a message; return False if no peer is connected."""
@@ -93,10 +93,10 @@ class LoopSocket:
                 raise
             return False
         finally:
-            self.look_soon()  # edge-triggered: sending may have consumed the event
+            self.poll_soon()  # edge-triggered: sending may have consumed the event
         return True
 
-    def look_soon(self) -> None:
+    def poll_soon(self) -> None:
         """Check for messages; any use of the socket may have consumed its notification."""
         if not self._is_scheduled:
             self._is_scheduled = True
@@ -119,7 +119,7 @@ class LoopSocket:
                 logger.exception("Could not accept a message on a wire")
             if self._socket.closed:
                 return
-        self.look_soon()
+        self.poll_soon()
 
     def close(self, linger_ms: int = 0) -> None:
         """Close the socket, allowing ``linger_ms`` for unsent messages."""

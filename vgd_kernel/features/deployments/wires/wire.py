@@ -91,8 +91,8 @@ class Wire:
         parcel = self._pack(msg)
         lane = self._only
         if lane is not None:  # `Lane.give`, inlined: this is called for each message
-            lane.given.append(parcel)
-            if len(lane.given) == 1:
+            lane.pending.append(parcel)
+            if len(lane.pending) == 1:
                 lane.call_soon(lane.flush)
         elif self._to_all:
             for lane in self.lanes[: len(self._copies)]:

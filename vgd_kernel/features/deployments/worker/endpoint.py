@@ -13,7 +13,7 @@ import hmac
 import logging
 import socket
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -21,19 +21,22 @@ from vgd_kernel.features.deployments.channel import BatchingChannel, Channel
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, Lease, lease_s
 from vgd_kernel.features.deployments.modules import installed_modules
 from vgd_kernel.features.deployments.packages import NpmPackages
-from vgd_kernel.features.deployments.states import from_rows
+from vgd_kernel.features.deployments.state_sync import from_rows
 from vgd_kernel.features.deployments.store.state import StateKey
 from vgd_kernel.features.deployments.uplink.pace import METERED
 from vgd_kernel.features.deployments.vitals import ProcessMeter
-from vgd_kernel.features.deployments.worker.backlogs import manage_backlogs
+from vgd_kernel.features.deployments.wires import Exchange
+from vgd_kernel.features.deployments.wires.backlogs import Backlog
+from vgd_kernel.features.deployments.wires.outlet_events import Loss
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
+from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED, crossing_of, peers_of
 from vgd_kernel.features.deployments.worker.leaders import Leaders
-from vgd_kernel.features.deployments.worker.meshing import WorkerMesh
+from vgd_kernel.features.deployments.worker.mesh_member import WorkerMesh
+from vgd_kernel.features.deployments.worker.monitoring import read_worker
 from vgd_kernel.features.deployments.worker.order import Order
-from vgd_kernel.features.deployments.worker.readings import read_worker
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.dead_letters import dead_letter
 from vgd_kernel.services.network.tunnel import serve_tunnel
 from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
@@ -43,6 +46,7 @@ if TYPE_CHECKING:
     from vgd_kernel.services.mesh.config import MeshSettings
     from vgd_kernel.services.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
+
 
 HELLO_LIMIT_S = 5.0
 """A connection that sends no hello within this time is closed."""
@@ -84,7 +88,9 @@ class Endpoint:
         """
         self.card = card
         self.silent_since = time.monotonic()
-        self.heard: tuple[str, float] | None = None  # the last server to send a request, and when
+        self.last_contact: tuple[str, float] | None = (
+            None  # the last server to send a request, and when
+        )
         self.busy_limit_s: float | None = None  # as the server has set it
         self.uplink: Uplink | None = None
         self.table_progress: Callable[[], dict[str, Any]] = dict  # for the heartbeat
@@ -219,7 +225,7 @@ class Endpoint:
             hello |= {"activity": activity.descriptor, "at_last_exit": list(activity.at_last_exit)}
             channel.write({**hello, "modules": modules, "packages": packages})
             while (request := await channel.read()) is not None:
-                self.heard = server, time.monotonic()
+                self.last_contact = server, time.monotonic()
                 if request.get("op") == "release":
                     is_released = True
                 else:
@@ -419,3 +425,72 @@ def _describe(error: VgdError) -> dict[str, Any]:
     if isinstance(error, (FlowInvalidError, NodeConfigError)):
         description["problems"] = [problem.to_json() for problem in error.problems]
     return description
+
+
+Json = dict[str, Any]
+
+DEAD_LETTER_BATCH = 200
+
+
+async def manage_backlogs(exchange: Exchange | None, request: Mapping[str, Any]) -> Json:
+    """Execute a server's decisions, and return `Backlogs.report` with ``losses`` and ``dead``.
+
+    Args:
+        exchange: The worker's exchange.
+        request: Each key maps or lists log names. ``routes``: the channel and the peers to send to.
+            ``stored``: the number up to which the dead-letter queue has the messages. ``dead``: why
+            the next messages should go to that queue. ``discard``: the logs of removed deployments.
+            With ``adopt``, unused logs are adopted immediately.
+    """
+    assert exchange is not None, "only a worker with an exchange has this capability"
+    backlogs = exchange.backlogs
+    adopted = backlogs.adopted
+    for name, (channel, peers) in request.get("routes", {}).items():
+        backlogs.lead(name, channel, peers_of(peers))
+    for name, upto in request.get("stored", {}).items():
+        if name in adopted:
+            adopted[name].remove(upto)
+    for name in request.get("discard", ()):
+        if name in adopted:
+            outlet, channel = adopted[name].lane.outlet, adopted[name].channel
+            logger.warning("Discarded %d messages of the removed %s", outlet.count, channel)
+            adopted[name].remove(outlet.last)
+    dead = {
+        name: page
+        for name, reason in request.get("dead", {}).items()
+        if name in adopted and (page := _dead_letters(exchange, adopted[name], reason))
+    }
+    await asyncio.sleep(0)  # converting messages may have taken a while
+    backlogs.search(at_once=request.get("adopt", False))
+    losses = [
+        _loss(exchange, backlog, lost)
+        for name, backlog in tuple(adopted.items())
+        for lost in backlogs.take_losses(name)
+    ]
+    return {**backlogs.report(), "dead": dead, "losses": losses}
+
+
+def _dead_letters(exchange: Exchange, backlog: Backlog, reason: str) -> Json | None:
+    """Return the oldest messages as dead letters, and the number of the last one."""
+    batch = backlog.peek(DEAD_LETTER_BATCH)
+    if batch is None:
+        return None
+    lost = Loss(batch.parcels, batch.count, reason)
+    return {"upto": batch.last, "messages": _loss(exchange, backlog, lost)["messages"]}
+
+
+def _loss(exchange: Exchange, backlog: Backlog, lost: Loss) -> Json:
+    """Describe lost messages, with a dead letter per target for those that still exist."""
+    about = backlog.lane.log.label.about
+    targets = crossing_of(about["crossing"]).targets
+    messages = [
+        dead_letter(target, target, lost.reason, exchange.read(parcel))
+        for parcel in lost.parcels
+        for target in targets
+    ]
+    return {
+        "deployment": about["deployment"],
+        "count": lost.count,
+        "reason": lost.reason,
+        "messages": [message | {"copy": ""} for message in messages],
+    }

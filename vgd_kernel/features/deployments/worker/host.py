@@ -18,12 +18,12 @@ from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.guard import SandboxSite
 from vgd_kernel.features.deployments.activity import Activity
-from vgd_kernel.features.deployments.copies import deployment_of
 from vgd_kernel.features.deployments.folders import folder_for_files, folder_on_worker
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S
 from vgd_kernel.features.deployments.origin import Origin
+from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.deployments.wires import Exchange
-from vgd_kernel.features.deployments.worker.home import DataDirectory, digest
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory, digest
 from vgd_kernel.features.deployments.worker.hosted import HostedFlow
 from vgd_kernel.features.deployments.worker.hosted_http import WorkerHttp
 from vgd_kernel.features.deployments.worker.order import Order

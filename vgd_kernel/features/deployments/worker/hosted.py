@@ -11,14 +11,14 @@ from typing import Any, Self
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.live import FRAMES_PER_SECOND, LiveFrames
-from vgd_kernel.features.deployments.copies import FIRST_DEVICE, replica_of
-from vgd_kernel.features.deployments.states import HostedState
-from vgd_kernel.features.deployments.table_pieces import read_state
+from vgd_kernel.features.deployments.replicas import FIRST_DEVICE, replica_of
+from vgd_kernel.features.deployments.state_sync import HostedState
+from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.features.deployments.wires import Exchange
+from vgd_kernel.features.deployments.worker.event_recorder import EventRecorder, PushRecords
 from vgd_kernel.features.deployments.worker.failing_nodes import FailingNodes
 from vgd_kernel.features.deployments.worker.hosted_wires import HostedWires
 from vgd_kernel.features.deployments.worker.order import Order
-from vgd_kernel.features.deployments.worker.recording import EventRecorder, PushRecords
 from vgd_kernel.features.deployments.worker.saved_flow import SavedFlow
 from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
 from vgd_kernel.model.events import LogRecord

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.features.deployments.copies import deployment_of, replica_of
+from vgd_kernel.features.deployments.replicas import deployment_of, replica_of
 from vgd_kernel.features.deployments.wires import Exchange, Peer, RunWires
 from vgd_kernel.features.deployments.wires.lane import when_all
 from vgd_kernel.model.partitions import Crossing

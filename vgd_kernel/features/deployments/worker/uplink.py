@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.uplink.carrier import UPLINK, Streams
-from vgd_kernel.features.deployments.uplink.dialing import dial_any, is_url, preferred
+from vgd_kernel.features.deployments.uplink.dialer import dial_any, is_url, preferred
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
 from vgd_kernel.features.deployments.uplink.pace import METERED, PACES, STANDARD
 from vgd_kernel.model.hosts import is_loopback
@@ -144,7 +144,7 @@ class Uplink:
             self._main.call_soon_threadsafe(self._decided.set)
             pause_s = backoff_s(failures, 0.5, PACES[self.pace or STANDARD].retry_s)
             await asyncio.sleep(pause_s * random.uniform(0.5, 1))  # noqa: S311 - spreads a fleet
-            while not self.pace and (contact := self._endpoint.heard) is not None:
+            while not self.pace and (contact := self._endpoint.last_contact) is not None:
                 self.problem = ""
                 if (left_s := contact[1] + SETTLED_S - time.monotonic()) <= 0:
                     break
@@ -153,7 +153,9 @@ class Uplink:
     def _report(self, reason: str) -> None:
         addresses = " or ".join(preferred(self._identity.doors))
         problem = f"cannot connect to the server at {addresses}: {reason}"
-        is_unreached = self._endpoint.heard is None and time.monotonic() - self._began_s > SETTLED_S
+        is_unreached = (
+            self._endpoint.last_contact is None and time.monotonic() - self._began_s > SETTLED_S
+        )
         if is_unreached and not self.pace:
             problem = (
                 f"has not been reached by a server at {self._endpoint.card.address}, and {problem}"

@@ -2,17 +2,19 @@
 
 The flow host has a separate listener and lifecycle: when the Dask scheduler dies, the Dask worker
 closes and rejoins later, while the flows keep running. A worker with a data directory
-(`vgd_kernel.features.deployments.worker.home`) restarts them by itself after a reboot.
+(`vgd_kernel.features.deployments.worker.data_directory`) restarts them by itself after a reboot.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import faulthandler
 import logging
 import os
 import secrets
 import shutil
+import socket
 import tempfile
 import time
 import weakref
@@ -24,20 +26,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.feature import parts
-from vgd_kernel.features.deployments.announcing import write_card
+from vgd_kernel.features.deployments.card_file import write_card
+from vgd_kernel.features.deployments.heartbeat import Heartbeat
 from vgd_kernel.features.deployments.planner import DASK
-from vgd_kernel.features.deployments.pulse import Heartbeat
 from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.wires.sockets import Authorize
-from vgd_kernel.features.deployments.worker.autonomy import OfflineTasks
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
-from vgd_kernel.features.deployments.worker.home import DataDirectory
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.reaching import AddressFinder
-from vgd_kernel.features.deployments.worker.readiness import Readiness, drain
-from vgd_kernel.features.deployments.worker.readings import worker_samples
-from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
-from vgd_kernel.features.deployments.worker.self_limit import exit_when_stuck
+from vgd_kernel.features.deployments.worker.monitoring import Readiness, drain, worker_samples
+from vgd_kernel.features.deployments.worker.offline_tasks import OfflineTasks
+from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
 from vgd_kernel.features.deployments.worker.worker_options import (
     WorkerOptions,
     check_ports,
@@ -50,12 +49,16 @@ from vgd_kernel.features.edge.tables.syncing import share_tables
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork
+from vgd_kernel.services.cluster.addresses import route_to
 from vgd_kernel.services.cluster.card import CAPABILITIES, PROTOCOL, RESTART, WorkerCard
 from vgd_kernel.services.cluster.membership import Membership
 from vgd_kernel.services.heavy.heavy import Heavy
+from vgd_kernel.services.mesh.config import MeshSettings, own_address
 from vgd_kernel.services.security.curve import CurveKeys, to_z85
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.metrics_port import metrics_port
+from vgd_kernel.system import posix
+from vgd_kernel.system.host import CAN_FORK
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.signals import on_stop_request
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
@@ -190,6 +193,57 @@ def _begin_tasks(
 def _note_address(card: WorkerCard, home: DataDirectory | None) -> None:
     if home is not None:
         home.note_address(card.host, int(card.wires_address.rpartition(":")[2]))
+
+
+LOOK_UP_LIMIT_S = 2.0
+"""Without a network, resolving a name takes half a minute to fail; flows do not wait for that."""
+
+
+def if_assigned(host: str) -> str:
+    """Return ``host`` if this machine can bind to it now, otherwise an empty string."""
+    if not host:
+        return ""
+    try:
+        with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as probe:
+            probe.bind((host, 0))
+    except OSError:
+        return ""
+    return host
+
+
+class AddressFinder:
+    """Looks up the worker's address in a thread, one lookup at a time."""
+
+    def __init__(self, host: str, last: str, mesh: MeshSettings | None) -> None:
+        """Create the finder.
+
+        Args:
+            host: The address that the user specified; empty for any that reaches the scheduler.
+            last: The address from before the reboot. It is used until a better one is known,
+                because neighbors may be reachable when the server is not.
+            mesh: Determines the address while no scheduler is known.
+        """
+        self._host = host
+        self._last = last
+        self._mesh = mesh
+        self._lookup: asyncio.Future[str] | None = None
+
+    async def address(self, scheduler: str) -> str:
+        """Return the address; empty when there is none now."""
+        if self._lookup is None:
+            self._lookup = asyncio.ensure_future(asyncio.to_thread(self._resolve, scheduler))
+        if not (await asyncio.wait([self._lookup], timeout=LOOK_UP_LIMIT_S))[0]:
+            return "" if self._host else if_assigned(self._last)
+        looked, self._lookup = self._lookup, None
+        self._last = looked.result() or self._last
+        return looked.result()
+
+    def _resolve(self, scheduler: str) -> str:
+        if self._host:
+            return if_assigned(self._host)
+        if not scheduler and self._mesh is not None:
+            return own_address(self._mesh)
+        return route_to(scheduler) or if_assigned(self._last)
 
 
 async def _next_address(
@@ -365,3 +419,32 @@ async def _exit_if_orphaned(endpoint: Endpoint, timeout_s: float, stop: asyncio.
             stop.set()
             return
         await asyncio.sleep(timeout_s - silent_s)
+
+
+REARM_S = 5.0
+"""How often the loop restarts the timer; each restart costs a thread."""
+
+_STDERR = 2
+
+
+async def exit_when_stuck(limit_s: Callable[[], float]) -> None:
+    """Exit the process if its event loop is blocked for a few seconds beyond a limit.
+
+    This works even if no server can reach the process. The timer is `faulthandler`'s, which needs
+    no GIL. It prints every thread's stack and exits with code 1, so that a supervisor restarts it.
+    """
+    is_active = True
+
+    def arm() -> None:
+        if is_active:  # after the server's own verdict, which says why
+            faulthandler.dump_traceback_later(limit_s() + 2 * REARM_S, exit=True, file=_STDERR)
+
+    if CAN_FORK:  # at its exit, a child would wait for the timer's thread
+        posix.register_at_fork(before=faulthandler.cancel_dump_traceback_later, after_in_parent=arm)
+    try:
+        while True:
+            arm()
+            await asyncio.sleep(REARM_S)
+    finally:
+        is_active = False
+        faulthandler.cancel_dump_traceback_later()

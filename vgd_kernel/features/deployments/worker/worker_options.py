@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 from vgd_kernel.features.deployments.uplink.pace import METERED, STANDARD
-from vgd_kernel.features.deployments.worker.home import DataDirectory
-from vgd_kernel.features.deployments.worker.restarting import ProcessRestart
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
+from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.hosts import is_loopback
@@ -22,7 +22,7 @@ from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.uplink.dialing import Proxy
+    from vgd_kernel.features.deployments.uplink.dialer import Proxy
     from vgd_kernel.services.security.identity import Identity
 
 

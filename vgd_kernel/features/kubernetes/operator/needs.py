@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from vgd_kernel.features.deployments.gateway.declared import serves_http
+from vgd_kernel.features.deployments.gateway.route_table import serves_http
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.partitions import cut

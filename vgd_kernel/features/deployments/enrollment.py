@@ -36,7 +36,7 @@ from vgd_kernel.features.deployments.uplink.carrier import (
     Service,
     listening,
 )
-from vgd_kernel.features.deployments.uplink.dialing import Proxy, dial, is_address
+from vgd_kernel.features.deployments.uplink.dialer import Proxy, dial, is_address
 from vgd_kernel.model.errors import PeerError, PlatformError, VgdError
 from vgd_kernel.services.mesh.config import MeshSettings, own_address
 from vgd_kernel.services.security.authority import SECRET_BYTES, Authority, RevokedError

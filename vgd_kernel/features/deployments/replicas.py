@@ -15,8 +15,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from vgd_kernel.features.deployments.canary import is_canary_partition
 from vgd_kernel.features.deployments.planner import Requirements
-from vgd_kernel.features.deployments.shifting import is_canary_partition
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.homes import MAIN
 from vgd_kernel.model.placement import MOST_REPLICAS, Placement

@@ -9,8 +9,8 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass
 
-from vgd_kernel.features.deployments.joining import LIMIT_S, ask_endpoint
-from vgd_kernel.features.deployments.uplink.dialing import Proxy, preferred
+from vgd_kernel.features.deployments.enrollment import LIMIT_S, ask_endpoint
+from vgd_kernel.features.deployments.uplink.dialer import Proxy, preferred
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.security.certificates import to_pem
 from vgd_kernel.services.security.identity import Identity

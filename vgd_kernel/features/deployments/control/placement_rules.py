@@ -3,11 +3,25 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from vgd_kernel.features.deployments.control.machine_events import Rejected
-from vgd_kernel.features.deployments.copies import Copy, machine_of
-from vgd_kernel.features.deployments.planner import WORKER_LABEL, Candidate, missing_modules
+from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.features.deployments.control.machine_events import (
+    Effect,
+    PrepareOn,
+    Rejected,
+    SaveDevice,
+    Show,
+)
+from vgd_kernel.features.deployments.planner import (
+    WORKER_LABEL,
+    Candidate,
+    Requirements,
+    missing_modules,
+    plan,
+)
+from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet, machine_of
+from vgd_kernel.model.python_environment import BUILDING
 from vgd_kernel.services.cluster.card import WorkerCard
 
 LAST_RESORT_LOAD = 1_000_000
@@ -98,3 +112,55 @@ def why_refused(copy: Copy, rejected: Mapping[str, Rejected]) -> str:
     labels = copy.part.placement.labels if copy.part else {}
     reasons = (each.why for each in rejected.values() if each.card.matches(labels))
     return next((f". A suitable worker was rejected: {reason}" for reason in reasons), "")
+
+
+OFFLINE = "the device is offline; its instance stays there and catches up when it reconnects"
+
+STOPS_LATER = "the device is offline and keeps running the flow until it reconnects"
+
+
+def enroll(item: ReplicaSet, card: WorkerCard) -> Iterator[SaveDevice]:
+    """Add a device to a deployment that it matches, or record that its card has changed.
+
+    An instance is a replica that belongs to one device and never moves. So an event about a device
+    affects only that device's instances, and costs the same in a group of any size.
+    """
+    device = item.devices.get(card.name)
+    if device is None and not any(card.matches(p.placement.labels) for p in item.group_parts):
+        return
+    before = device and (device.card.labels, set(device.instances))
+    device = item.add_device(card)
+    item.match(device)
+    if before != (card.labels, set(device.instances)):
+        yield from (SaveDevice(copy.id, copy.epoch, card) for copy in device.instances.values())
+
+
+def why_unfit(
+    copy: Copy, card: WorkerCard, modules: frozenset[str], neighbors: Iterable[Copy]
+) -> str:
+    """Return why a device cannot run its instance; empty when it can.
+
+    Draining does not count: the instance has nowhere else to go.
+    """
+    assert copy.part is not None, f"{copy.id}: only wanted instances are started"
+    placement, others = copy.part.placement, (each for each in neighbors if each is not copy)
+    id = f"{copy.id}/instance"  # not a numbered replica, which `REPLICA_LABEL` would restrict
+    ask = Requirements(id, "", placement.labels, placement.resources, modules=copy.part.modules)
+    candidates = free_capacity({card.address: card}, {card.address: modules}, (), others)
+    return plan([ask], candidates, {}).waiting.get(id, "")
+
+
+def prepare(item: ReplicaSet, copy: Copy, address: str, kind: DeployKind) -> list[Effect] | None:
+    """Return what to do before a replica is started on a worker; None if it can start now."""
+    if copy.part is None or not copy.part.has_environment:
+        return None
+    if copy.phase not in ("running", "updating") or not copy.address:
+        return None
+    revision = item.revision_of(copy)
+    is_known = revision in (copy.ordered, copy.refused) or copy.prepared == (address, revision)
+    if is_known or revision != item.revision:
+        return None
+    if copy.preparing == (address, revision):
+        return []
+    copy.preparing, copy.progress = (address, revision), f"revision {revision} is {BUILDING}"
+    return [PrepareOn(address, copy.id, revision, kind), Show(item.name, "")]

@@ -13,10 +13,10 @@ from vgd_kernel.features.deployments.control.scaling import (
     Empty,
     End,
     Grow,
-    Reading,
     Relieve,
     Scaler,
     Step,
+    WorkerLoad,
 )
 from vgd_kernel.features.deployments.vitals import BEAT_S, Vitals
 
@@ -33,7 +33,7 @@ async def autoscale(cluster: Cluster, controller: Controller, scaler: Scaler) ->
             _apply(step, cluster, controller)
 
 
-def _readings(controller: Controller) -> list[Reading]:
+def _readings(controller: Controller) -> list[WorkerLoad]:
     machine, readings = controller.machine, []
     for card in machine.workers.values():
         if card.embedded:
@@ -41,7 +41,7 @@ def _readings(controller: Controller) -> list[Reading]:
             copies = {c.id: vitals.queued.get(c.id, 0) for c in machine.copies_on(card.address)}
             draining = card.address in machine.draining
             readings.append(
-                Reading(card.address, card.name, vitals.load, vitals.latency_s, copies, draining)
+                WorkerLoad(card.address, card.name, vitals.load, vitals.latency_s, copies, draining)
             )
     return readings
 

@@ -8,10 +8,10 @@ from typing import Any
 from vgd_kernel.features.deployments.condition import condition_of
 from vgd_kernel.features.deployments.control.catalogue import DeploymentSpec
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
-from vgd_kernel.features.deployments.copies import Copy, Phase, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.group_status import device_state, group_status, listed, members
 from vgd_kernel.features.deployments.planner import NAMED_WORKERS
+from vgd_kernel.features.deployments.replicas import Copy, Phase, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.python_environment import BUILDING

@@ -24,7 +24,7 @@ from typing import Any
 from vgd_kernel.engine.custody import RECEIPTS
 from vgd_kernel.engine.ledger import LOGS
 from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
-from vgd_kernel.features.deployments.table_pieces import encode_chunk
+from vgd_kernel.features.deployments.table_chunks import encode_chunk
 from vgd_kernel.model.replicated import REPLICATED
 from vgd_kernel.services.contexts.keeping import StateKeeper
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from vgd_kernel.features.deployments.copies import Copy, ReplicaSet, is_canary
-from vgd_kernel.features.deployments.rollouts.course import Observation, RolloutState
+from vgd_kernel.features.deployments.canary import SLOTS, Split
+from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet, is_canary
 from vgd_kernel.features.deployments.rollouts.readings import Reading
-from vgd_kernel.features.deployments.shifting import SLOTS, Split
+from vgd_kernel.features.deployments.rollouts.state import Observation, RolloutState
 
 LOSSES_IN_PLACE = 2
 """Lost workers before a revision is blamed; a canary is abandoned after the first."""

@@ -11,6 +11,7 @@ from vgd_kernel.features.deployments.rollouts.model import span_text
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
 
+
 Json = Mapping[str, Any]
 
 _VALUES = {
@@ -71,3 +72,12 @@ def promotion_lines(promotion: Json) -> Iterator[str]:
     source, target = (promotion["placement"][side] or "anywhere" for side in ("source", "target"))
     yield f"  placement: {target}" + (f" (tested: {source})" if source != target else "")
     yield from (f"! {obstacle}" for obstacle in promotion["obstacles"])
+
+
+def url_lines(status: Mapping[str, Any]) -> list[str]:
+    """Return a line for each URL in a deployment's JSON; a server of release 0.2.0 sends none.
+
+    >>> url_lines({"urls": [{"kind": "http", "method": "GET", "url": "http://127.0.0.1:1880/a"}]})
+    ['GET http://127.0.0.1:1880/a']
+    """
+    return [f"{each['method'] or each['kind']} {each['url']}" for each in status.get("urls", ())]

@@ -8,15 +8,15 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
-from vgd_kernel.features.deployments.worker.home import DataDirectory
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.deployments.worker.self_report import StatusFile
+from vgd_kernel.features.deployments.worker.status_file import StatusFile
 from vgd_kernel.services.cluster.membership import Membership
 from vgd_kernel.system.retry import backoff_s
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.uplink.dialing import Proxy
+    from vgd_kernel.features.deployments.uplink.dialer import Proxy
     from vgd_kernel.services.security.identity import Identity
 
 ALONE_AFTER_S = 3.0
@@ -54,14 +54,14 @@ class OfflineTasks:
         """Whether no server has sent a request recently; an open connection proves nothing."""
         if self.endpoint is not None and self.endpoint.pace:  # silence closes its connection
             return not self.endpoint.connected
-        contact = self.endpoint.heard if self.endpoint is not None else None
+        contact = self.endpoint.last_contact if self.endpoint is not None else None
         return contact is None or time.monotonic() - contact[1] > ALONE_AFTER_S
 
     async def seek_servers(
         self, on_revoked: Callable[[], None], proxy: Proxy | None = None
     ) -> None:
         """Contact the enrollment endpoints whenever the worker is offline, until it is revoked."""
-        from vgd_kernel.features.deployments.worker.returning import request_renewal
+        from vgd_kernel.features.deployments.worker.renewal import request_renewal
 
         assert self._identity is not None
         attempts = 0
@@ -86,8 +86,8 @@ class OfflineTasks:
         while True:
             await home.catch_up()
             if (endpoint := self.endpoint) is not None:
-                if endpoint.heard is not None:
-                    server, at_s = endpoint.heard
+                if endpoint.last_contact is not None:
+                    server, at_s = endpoint.last_contact
                     contact = {"server": server, "at": time.time() - (time.monotonic() - at_s)}
                 if not file.is_current(facts := self._facts(endpoint, home)):
                     await asyncio.to_thread(file.write, facts, {"heard": contact})
