@@ -2,8 +2,7 @@
 
 import pytest
 
-from vgd_kernel.engine.differences import differences
-from vgd_kernel.engine.references import References
+from vgd_kernel.engine.differences import References, differences
 
 TAB = {"id": "tab", "type": "tab", "label": "", "env": []}
 CHAIN = [

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from vgd_kernel.engine.load import Load
+from vgd_kernel.engine.limits import Load
 from vgd_kernel.engine.ports import Target
 from vgd_kernel.engine.sizes import estimated_bytes
 from vgd_kernel.engine.world import World

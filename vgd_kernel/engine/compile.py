@@ -12,6 +12,7 @@ from typing import Any, cast
 import msgspec
 
 from vgd_kernel.engine.environment import Environment
+from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy
 from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
 from vgd_kernel.model.flow import Entry, FlowDocument
@@ -372,3 +373,14 @@ def _key(cls: type[Node], entry: Mapping[str, Any]) -> tuple[type[Node], bytes] 
         return cls, msgspec.msgpack.encode(data)  # as in JSON, but 1, 1.0 and true are different
     except (TypeError, ValueError, OverflowError, RecursionError):
         return None
+
+
+def flow_policy(plan: Plan, platform: Policy = TRUSTED) -> Policy:
+    """Return the platform's policy, restricted by sandbox nodes that cover the whole flow."""
+    policy = platform
+    for node in plan.nodes.values():
+        if node.builtin_type == SANDBOX_TYPE:
+            config: Any = node.config
+            if config.scope == "flow":
+                policy = policy.stricter(config.policy(platform))
+    return policy

@@ -11,8 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMappin
 from itertools import islice
 from typing import Any
 
-from vgd_kernel.engine.committed import CommittedStore
-from vgd_kernel.engine.context_store import NamedStore, ScopeStore, UnlistedValues
+from vgd_kernel.engine.context_store import CommittedStore, NamedStore, ScopeStore, UnlistedValues
 from vgd_kernel.engine.custody import Custody
 from vgd_kernel.engine.snapshot import HELD, fingerprint, make_snapshot
 from vgd_kernel.model.context import DEFAULT_STORE, Scope

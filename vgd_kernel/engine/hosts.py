@@ -9,8 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from vgd_kernel.engine.clock import LoopClock
-from vgd_kernel.engine.compile import Plan
-from vgd_kernel.engine.confining import flow_policy
+from vgd_kernel.engine.compile import Plan, flow_policy
 from vgd_kernel.engine.islands import Guarantees, Islands, find_islands
 from vgd_kernel.engine.loans import Loans
 from vgd_kernel.engine.node_context import NodeContext

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import itertools
-from collections import OrderedDict
-from collections.abc import Sequence
-from typing import Any
+from collections import OrderedDict, deque
+from collections.abc import Iterator, Sequence
+from typing import Any, Generic, TypeVar
 
 from vgd_kernel.engine.sizes import estimated_bytes
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.message import Message
 
 MAX_VALUES = 5_000
 """The number of entries that the debug panel lists."""
@@ -80,3 +81,37 @@ def _part(value: Any, step: str | int) -> Any:
         raise FlowError(
             f"{step!r} is not a valid key or index for this {type(value).__name__}."
         ) from None
+
+
+MAX_BUFFER_BYTES = 1024**3
+"""A quarter of the memory of a small computer."""
+
+ItemT = TypeVar("ItemT")
+
+
+class BoundedBuffer(Generic[ItemT]):
+    """A buffer that evicts its oldest items beyond a maximum count or total message size."""
+
+    def __init__(self, most: int, *, most_bytes: int = MAX_BUFFER_BYTES) -> None:
+        """``most_bytes`` limits the estimated size of the messages; the newest is never evicted."""
+        self._items: deque[tuple[ItemT, int]] = deque()
+        self._max_items = most
+        self._max_bytes = most_bytes
+        self._bytes = 0
+
+    def __len__(self) -> int:
+        return len(self._items)
+
+    def __iter__(self) -> Iterator[ItemT]:
+        """Iterate over a copy, the oldest first."""
+        return iter([item for item, _ in tuple(self._items)])
+
+    def append(self, item: ItemT, msg: Message | None = None) -> None:
+        """Add an item; ``msg`` is the message that it contains, for the size estimate."""
+        size = 0 if msg is None else estimated_bytes(msg)
+        self._items.append((item, size))
+        self._bytes += size
+        while len(self._items) > self._max_items or (
+            self._bytes > self._max_bytes and len(self._items) > 1
+        ):
+            self._bytes -= self._items.popleft()[1]

@@ -13,8 +13,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from vgd_kernel.engine.committed import CommittedStore
-from vgd_kernel.engine.context_store import NamedStore
+from vgd_kernel.engine.context_store import CommittedStore, NamedStore
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.model.context_backend import ScopeId
 from vgd_kernel.model.message import UNDEFINED, clone_value

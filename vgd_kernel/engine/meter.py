@@ -11,10 +11,9 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine.counters import NodeCounters
-from vgd_kernel.engine.histogram import Histogram
-from vgd_kernel.engine.load import Load
+from vgd_kernel.engine.limits import Load
 from vgd_kernel.engine.running_node import LISTENERS, RunningNode
-from vgd_kernel.engine.sampling import Samples
+from vgd_kernel.engine.sampling import Histogram, Samples
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.world import World
 

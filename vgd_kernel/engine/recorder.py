@@ -12,8 +12,8 @@ from vgd_kernel.engine.clock import Clock
 from vgd_kernel.engine.context_store import NamedStore
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.engine.hooks import Hooks
+from vgd_kernel.engine.kept import BoundedBuffer
 from vgd_kernel.engine.links import LINK_IN
-from vgd_kernel.engine.newest import BoundedBuffer
 from vgd_kernel.engine.recording import ContextChange, Delivery, Origin, Recording
 from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.model.context_backend import ScopeId

@@ -6,9 +6,8 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.engine.clock import TimerHandle
-from vgd_kernel.engine.deployer import Deployer
-from vgd_kernel.engine.deployment import Change, deploy
-from vgd_kernel.engine.load import Load
+from vgd_kernel.engine.deployment import Change, Deployer, deploy
+from vgd_kernel.engine.limits import Load
 from vgd_kernel.engine.reports import OnError
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.starting import Starter

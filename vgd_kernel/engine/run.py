@@ -24,11 +24,10 @@ from vgd_kernel.engine.collector import without_collector
 from vgd_kernel.engine.commons import SharedRunState
 from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.engine.contexts import Contexts
-from vgd_kernel.engine.counters import NodeCounters
+from vgd_kernel.engine.counters import CounterTracker, NodeCounters
 from vgd_kernel.engine.custody import Custody
 from vgd_kernel.engine.debugger import Debugger
-from vgd_kernel.engine.deployer import Deployer
-from vgd_kernel.engine.deployment import Deployed
+from vgd_kernel.engine.deployment import Deployed, Deployer
 from vgd_kernel.engine.differences import DeployKind
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.folder_use import FolderUse
@@ -37,10 +36,9 @@ from vgd_kernel.engine.installation import open_installation
 from vgd_kernel.engine.interception import Interception
 from vgd_kernel.engine.islands import TabEngine
 from vgd_kernel.engine.ledger import StateKeeper
-from vgd_kernel.engine.limits import Limits
+from vgd_kernel.engine.limits import Limits, Load
 from vgd_kernel.engine.lineage import Ancestor, Lineage
 from vgd_kernel.engine.links import Answer, Links
-from vgd_kernel.engine.load import Load
 from vgd_kernel.engine.meter import Meter
 from vgd_kernel.engine.metrics import Metrics, NodeMetrics
 from vgd_kernel.engine.order import OrderAnalysis
@@ -53,7 +51,6 @@ from vgd_kernel.engine.running_node import OutputTap, RunningNode, Tap
 from vgd_kernel.engine.sampling import Sampler
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.starting import Starter
-from vgd_kernel.engine.tally import CounterTracker
 from vgd_kernel.engine.timers import Timers
 from vgd_kernel.engine.tracer import Tracer
 from vgd_kernel.engine.watchdog import Watch

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.engine.closing import close_some
-from vgd_kernel.engine.confining import flow_policy
+from vgd_kernel.engine.compile import flow_policy
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.hosts import Hosts
 from vgd_kernel.engine.installation import check_outsider

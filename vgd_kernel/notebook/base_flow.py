@@ -965,7 +965,7 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.notebook.live_run import LiveRun
         from vgd_kernel.notebook.loop import engine_loop
         from vgd_kernel.services.inspection import Inspection
-        from vgd_kernel.services.inspection.last_output import last_batches
+        from vgd_kernel.services.inspection.peeking import last_batches
 
         entries = [without_pin(entry) if entry["id"] == node else entry for entry in self.entries()]
         inspection = Inspection()

@@ -30,8 +30,8 @@ from vgd_kernel.notebook.node_values import cell_code, data_of, free_name, path_
 from vgd_kernel.notebook.pinning import pinned_bytes, why_pins_are_ignored
 from vgd_kernel.notebook.variables import after_each_cell, notebook_tables
 from vgd_kernel.services.inspection import Ask, Questions, choice_questions, editor_questions
-from vgd_kernel.services.inspection.barrier import try_node
 from vgd_kernel.services.inspection.files import FlowFiles
+from vgd_kernel.services.inspection.node_trial import try_node
 from vgd_kernel.services.pins import write_pin
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ import pytest
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.services.inspection.barrier import try_node
+from vgd_kernel.services.inspection.node_trial import try_node
 
 pytestmark = pytest.mark.asyncio
 

@@ -19,7 +19,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine.committed import CommittedStore
+from vgd_kernel.engine.context_store import CommittedStore
 from vgd_kernel.engine.contexts import Contexts
 from vgd_kernel.engine.custody import Custody
 from vgd_kernel.engine.ledger import MAX_BYTES, ChangeTracker, Key, OversizeError, to_snapshot
@@ -282,7 +282,7 @@ class StateKeeper:
                 await self._keep(self._ledger, batch)
 
     async def _commit(self, places: Iterable[tuple[str, Any]]) -> dict[tuple[str, Any], str]:
-        """See `vgd_kernel.engine.committed.Save`."""
+        """See `vgd_kernel.engine.context_store.Save`."""
         keys = [(REPLICATED, *place) for place in places]
         refusals = await asyncio.shield(self._write_values(keys))  # never left half done
         if self._failing:

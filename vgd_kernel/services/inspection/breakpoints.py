@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.breakpoints import HeldMessage, Place, compile_condition
+from vgd_kernel.engine.debugger import HeldMessage, Place, compile_condition
 from vgd_kernel.engine.kept import ValueCache
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.expressions import Language

@@ -14,13 +14,13 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import StepMemory
 from vgd_kernel.services.inspection.breakpoints import Breakpoints
 from vgd_kernel.services.inspection.contexts import context_questions
-from vgd_kernel.services.inspection.listening import listening_questions
 from vgd_kernel.services.inspection.node_data import DataQuestions
 from vgd_kernel.services.inspection.peeking import peek_questions
 from vgd_kernel.services.inspection.questions import Questions, ReadOnly
 from vgd_kernel.services.inspection.recordings import Recordings
 from vgd_kernel.services.inspection.retention import Retention
 from vgd_kernel.services.inspection.running import (
+    listening_questions,
     offer_questions,
     people_questions,
     run_questions,

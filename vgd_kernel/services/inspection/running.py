@@ -5,13 +5,16 @@ Each function takes ``run``, which returns the run, or raises a `FlowError` when
 
 from __future__ import annotations
 
+import asyncio
+import socket
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.commons import Offer
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.faults import Fault, failures, summarize
+from vgd_kernel.model.network import HttpServer
 from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly
 
 FOLLOW_S = 30.0
@@ -96,3 +99,45 @@ def trace_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
         return [span.to_json() for span in run().tracer.spans(trace)[:MAX_SPANS]]
 
     return {"trace.follow": follow, "trace.find": ReadOnly(find), "trace.spans": ReadOnly(spans)}
+
+
+START_S = 20.0
+"""Longest wait for a flow that has just started to listen; a canvas waits 30 s for an answer."""
+
+_POLL_S = 0.1
+
+
+def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
+    """Return the question ``run.http``, which reports where a run serves its dashboards."""
+
+    async def http(node: str = "") -> dict[str, Any]:
+        """Return ``machine``, ``host``, ``port`` and ``root``; a node chooses its partition."""
+        server = run().options.services.get(HttpServer)
+        for _ in range(round(START_S / _POLL_S)):
+            _raise_known_cause(run().faults(), node, has_port=bool(server and server.port))
+            if server is None or server.port:
+                break
+            await asyncio.sleep(_POLL_S)  # the server has no event for its first route
+        if server is None or not server.port:
+            raise FlowError(
+                "The flow serves no pages. Check whether its dashboard nodes show a problem."
+            )
+        host, port = server.direct_address
+        return {
+            "machine": socket.gethostname(),
+            "host": host,
+            "port": port,
+            "root": server.settings.http_node_root,
+        }
+
+    return {"run.http": http}
+
+
+def _raise_known_cause(faults: Sequence[Fault], node: str, *, has_port: bool) -> None:
+    """Raise the node's fault, or any other if there is no port and no node is still starting."""
+    failed = failures(faults)
+    for fault in failed:
+        if fault.node == node and fault.kind != "interrupted":
+            raise FlowError(str(fault))
+    if failed and not has_port and len(failed) == len(faults):
+        raise FlowError(f"The flow serves no pages. {summarize(failed)}")

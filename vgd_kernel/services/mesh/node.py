@@ -22,10 +22,9 @@ from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.card import PROTOCOL
 from vgd_kernel.services.mesh.config import DEFAULT_PORT, MeshSettings, join_address, own_address
 from vgd_kernel.services.mesh.connection import MeshStream, PeerClient, answer_requests
-from vgd_kernel.services.mesh.detour import RelayDetour
 from vgd_kernel.services.mesh.gossip import Gossip, Rumor
 from vgd_kernel.services.mesh.listener import Listener
-from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, Paths
+from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, Paths, RelayDetour
 from vgd_kernel.services.mesh.roster import GossipKey, Greeting, Member, Roster, id_of
 from vgd_kernel.services.mesh.scout import Discovery
 from vgd_kernel.services.security.certificates import number_of

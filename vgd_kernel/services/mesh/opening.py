@@ -90,7 +90,7 @@ async def _gossip(settings: MeshSettings) -> Gossip:
         from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
 
         return KinshipGossip(settings.mesh_pace)
-    from vgd_kernel.services.mesh.no_gossip import NoGossip
+    from vgd_kernel.services.mesh.gossip import NoGossip
 
     logger.info("kinship is not installed, so this member probes each of the others itself")
     return NoGossip()

@@ -31,7 +31,7 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.load import Load
+from vgd_kernel.engine.limits import Load
 from vgd_kernel.features.deployments.wires.exchange import Exchange
 from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.features.deployments.wires.lane import when_all

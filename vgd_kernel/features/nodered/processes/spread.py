@@ -17,9 +17,8 @@ from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.engine.contexts import GLOBAL
 from vgd_kernel.engine.deployment import Deployed
-from vgd_kernel.engine.differences import DeployKind, differences
+from vgd_kernel.engine.differences import DeployKind, References, differences
 from vgd_kernel.engine.islands import Guarantees, find_islands
-from vgd_kernel.engine.references import References
 from vgd_kernel.engine.snapshot import HELD
 from vgd_kernel.features.nodered.processes.child import Child
 from vgd_kernel.features.nodered.processes.planner import MAIN, ProcessPlan, plan_processes
