@@ -14,7 +14,7 @@ from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine.guard import SandboxSite
 from vgd_kernel.feature import parts
 from vgd_kernel.model.confinement import Policy, Sandboxes, listed
-from vgd_kernel.model.javascript_companion import Companions
+from vgd_kernel.model.javascript_companion import Sidecars
 from vgd_kernel.model.services import (
     FlowLimits,
     HeavyWork,
@@ -68,7 +68,7 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
         Sandboxes: Late(partial(_sandboxes, settings)),
         SandboxSite: sandbox_site(settings),
         JavaScriptFactory: MiniRacerFactory(),
-        Companions: Late(partial(_companions, settings)),
+        Sidecars: Late(partial(_companions, settings)),
         Variables: Late(_snapshots),
         FlowLimits: settings.flows.limits(),
         **network_services(settings.network, PortHolders(ports_folder(settings))),
@@ -96,7 +96,7 @@ def _snapshots() -> Variables:
     return Snapshots()
 
 
-def _companions(settings: Settings) -> Companions:
+def _companions(settings: Settings) -> Sidecars:
     """Return what starts Node.js for function nodes that name modules."""
     from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions
 

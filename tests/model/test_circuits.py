@@ -4,7 +4,7 @@ from contextlib import suppress
 
 import pytest
 
-from vgd_kernel.model.circuits import LIST, MOST_TARGETS, SWITCH, CircuitOpenError, Circuits
+from vgd_kernel.model.circuits import LIST, MAX_TARGETS, SWITCH, CircuitOpenError, Circuits
 from vgd_kernel.model.errors import FlowError
 
 
@@ -45,7 +45,7 @@ def test_a_circuit_stays_closed_until_it_is_opened_and_closes_on_the_first_answe
 
 def test_a_node_with_ever_new_targets_remembers_the_last_ones():
     node = Node()
-    for number in range(MOST_TARGETS + 1):
+    for number in range(MAX_TARGETS + 1):
         node.call(str(number))
     with pytest.raises(FlowError, match=r"No connection to 0 was found. Known connections: "):
         node.offers[SWITCH]("0", True)

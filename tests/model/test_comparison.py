@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.model.cases import ALWAYS_IGNORED, Expected
-from vgd_kernel.model.comparison import LONGEST, compare, differences, shown
+from vgd_kernel.model.comparison import MAX_VALUE_CHARS, compare, differences, shown
 
 
 def expect(*messages, mode="subset"):
@@ -67,7 +67,7 @@ def test_values_are_compared_in_their_json_form():
 
 
 def test_long_values_are_cut_and_many_differences_counted():
-    assert len(shown("x" * 1000)) == LONGEST
+    assert len(shown("x" * 1000)) == MAX_VALUE_CHARS
     wanted, arrived = {str(n): 0 for n in range(20)}, {str(n): 1 for n in range(20)}
     lines = compare(expect(wanted), [arrived])
     assert lines[-1] == "message 1: 8 more differences"

@@ -9,7 +9,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.model.js import json_text, values
-from vgd_kernel.model.js.json_text import MOST_LEVELS, quick_json
+from vgd_kernel.model.js.json_text import MAX_LEVELS, quick_json
 
 LEAVES = st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.binary()
 VALUES = st.recursive(
@@ -59,7 +59,7 @@ def circular() -> list[Any]:
 
 def deep() -> list[Any]:
     value: list[Any] = []
-    for _ in range(2 * MOST_LEVELS):
+    for _ in range(2 * MAX_LEVELS):
         value = [value]
     return value
 

@@ -5,7 +5,7 @@ import doctest
 import pytest
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js import jsonata_naming
+from vgd_kernel.model.js import jsonata_selectors
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.message import UNDEFINED
 
@@ -44,4 +44,4 @@ def test_half_a_choice_is_an_error(expression):
 
 
 def test_the_examples_of_the_module_hold():
-    assert doctest.testmod(jsonata_naming).failed == 0
+    assert doctest.testmod(jsonata_selectors).failed == 0

@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.libraries import import_in_background
 
 STARTED = """
 import os, threading
@@ -43,6 +43,6 @@ def test_jsonata_works_after_the_thread_that_first_used_it_has_ended():
 
 
 def test_a_library_that_is_missing_is_told_by_who_needs_it():
-    loading = load_beside("a_library_that_nobody_has")
+    loading = import_in_background("a_library_that_nobody_has")
     loading.join()
-    assert load_beside("a_library_that_nobody_has") is loading
+    assert import_in_background("a_library_that_nobody_has") is loading

@@ -3,7 +3,7 @@ from __future__ import annotations
 import threading
 import weakref
 
-from vgd_kernel.model.own_thread import OwnThread
+from vgd_kernel.model.own_thread import ThreadOwned
 
 
 class Thing:
@@ -11,7 +11,7 @@ class Thing:
 
 
 def test_what_another_thread_lets_go_of_stays_until_its_own_makes_the_next() -> None:
-    found = OwnThread(Thing())
+    found = ThreadOwned(Thing())
     thing = weakref.ref(found.held)
     others = [found]
     del found
@@ -19,7 +19,7 @@ def test_what_another_thread_lets_go_of_stays_until_its_own_makes_the_next() -> 
     thread.start()
     thread.join()
     assert thing() is not None
-    last = OwnThread(Thing())
+    last = ThreadOwned(Thing())
     assert thing() is None
     thing = weakref.ref(last.held)
     del last

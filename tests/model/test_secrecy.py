@@ -36,7 +36,7 @@ def test_debug_messages_previews_and_logs_hide_it():
 def test_of_two_secrets_with_one_begin_nothing_is_left():
     conceal("abcdefgh")
     conceal("abcdefghijkl")
-    assert redact("abcdefghijkl") == secrecy.SHOWN
+    assert redact("abcdefghijkl") == secrecy.REDACTED
 
 
 @pytest.mark.parametrize(
@@ -53,12 +53,12 @@ def test_of_two_secrets_with_one_begin_nothing_is_left():
 )
 def test_it_is_left_out_as_programs_write_it(written):
     conceal('p"ss\\wört 1&2')
-    assert secrecy.SHOWN in redact(written)
+    assert secrecy.REDACTED in redact(written)
 
 
 def test_no_line_of_a_key_is_shown_by_itself():
     conceal("-----BEGIN KEY-----\nMIIEvQIBADANBgkq\nhkiG9w0BAQEFAASC\n-----END KEY-----")
-    assert redact("MIIEvQIBADANBgkq") == secrecy.SHOWN
+    assert redact("MIIEvQIBADANBgkq") == secrecy.REDACTED
 
 
 def test_a_short_text_would_hide_too_much_else():
@@ -73,7 +73,7 @@ def test_the_password_of_a_node_is_secret_and_its_user_is_not():
         "credentials": {"user": "gardener", "password": SECRET},
     }
     installed().get("http request").load(entry)
-    assert redact(f"gardener:{SECRET}") == f"gardener:{secrecy.SHOWN}"
+    assert redact(f"gardener:{SECRET}") == f"gardener:{secrecy.REDACTED}"
 
 
 def test_the_error_of_invalid_json_does_not_quote_a_part_of_a_secret():

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from vgd_kernel.model.tls import as_usual
+from vgd_kernel.model.tls import relax_x509_checks
 
 PLAIN = "basicConstraints = CA:TRUE"
 """All that the certificate of an authority needs for Node.js, browsers and older Pythons."""
@@ -60,4 +60,4 @@ def test_a_plain_private_authority_is_trusted_also_where_python_is_strict(plant)
 
     with pytest.raises(ssl.SSLCertVerificationError):
         shake_hands(client(), server)
-    shake_hands(as_usual(client()), server)
+    shake_hands(relax_x509_checks(client()), server)

@@ -17,10 +17,10 @@ from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone_value
 from vgd_kernel.model.people import (
-    LASTING,
-    MOST_OPEN,
+    DURABLE_PREFIX,
+    MAX_OPEN,
     QUESTION,
-    GoOn,
+    AnswerHandler,
     Question,
     UnknownQuestionError,
 )
@@ -30,7 +30,7 @@ from vgd_kernel.model.platform_context import platform
 BACKLOG = 8
 """Messages per concurrency slot that a node buffers before sources wait, so it never starves."""
 
-_KEY = f"{LASTING}question:"
+_KEY = f"{DURABLE_PREFIX}question:"
 """The prefix of a question's key in the node state. The value has its fields, and later ``answer``.
 """
 
@@ -191,7 +191,7 @@ class CooperationMixin:
         offers[self._ctx.id][name] = Offer(answer, reads)
 
     def people(
-        self, go_on: GoOn, *, on_change: Callable[[int], None] | None = None
+        self, go_on: AnswerHandler, *, on_change: Callable[[int], None] | None = None
     ) -> OpenQuestions:
         """Return the object through which this node asks users questions."""
         questions = OpenQuestions(self._ctx, self.commons, go_on, on_change)
@@ -347,7 +347,7 @@ class OpenQuestions:
         self,
         ctx: Context,
         commons: SharedRunState,
-        go_on: GoOn,
+        go_on: AnswerHandler,
         on_change: Callable[[int], None] | None,
     ) -> None:
         """Restore saved questions: unanswered ones stay open, and answered ones are resumed."""
@@ -400,9 +400,9 @@ class OpenQuestions:
 
     async def put(self, question: Question) -> None:
         """Open an existing `Question`."""
-        if len(self._open) >= MOST_OPEN:
+        if len(self._open) >= MAX_OPEN:
             raise FlowError(
-                f"The limit of {MOST_OPEN:,} pending questions has been reached. Answer some, or "
+                f"The limit of {MAX_OPEN:,} pending questions has been reached. Answer some, or "
                 "ask less often."
             )
         record = {**to_record(question), "msg": self._serializable(question.msg)}

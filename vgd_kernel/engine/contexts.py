@@ -19,7 +19,7 @@ from vgd_kernel.model.context_backend import ContextBackend, ScopeId
 from vgd_kernel.model.expand import Expanded
 from vgd_kernel.model.holding import group_in, message_in
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 from vgd_kernel.model.replicated import REPLICATED, is_declared
 
 logger = logging.getLogger(__name__)
@@ -197,7 +197,7 @@ class Contexts:
         """Drop a stopped node's state, and its context if that is only in memory.
 
         Call this for every node that a deployment stops, even if it restarts. With configured
-        stores the context is preserved, as in Node-RED. `LASTING` values always are.
+        stores the context is preserved, as in Node-RED. `DURABLE_PREFIX` values always are.
         """
         self._keep_lasting(id, self.states.pop(id, {}))
         held, mode = self.holders.pop(id, (None, ""))
@@ -208,7 +208,9 @@ class Contexts:
             self.stores[self.default].remove(scope)
 
     def _keep_lasting(self, id: str, state: Mapping[Any, Any]) -> None:
-        if lasting := {key: value for key, value in state.items() if str(key).startswith(LASTING)}:
+        if lasting := {
+            key: value for key, value in state.items() if str(key).startswith(DURABLE_PREFIX)
+        }:
             self.states[id] = lasting
 
     def clean(self, flow: Expanded) -> None:

@@ -23,7 +23,7 @@ from vgd_kernel.model.events import LogLevel
 from vgd_kernel.model.faults import START_LIMIT_S
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.folders import NO_FOLDER, FlowFolder
-from vgd_kernel.model.guests import Host, Interest, NodeRedDemand, StandingPackages, Watching
+from vgd_kernel.model.guests import Host, Interest, NodeRedDemand, StandingPackages, WatchState
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.registry import Registry
@@ -148,7 +148,7 @@ class Hosts:
 
     # wires
 
-    def watching(self) -> Watching:
+    def watching(self) -> WatchState:
         """Return what the host must report now."""
         world, reports = self._world, self._world.reports
         is_stepping = self._is_hooked() or world.custody.has_stable_ids or world.queue.paused
@@ -162,7 +162,7 @@ class Hosts:
                 )
         heard = [id for id in ports if reports.completed or id in reports.routing.completes]
         is_shown = any(port.observer for node in hosted for port in node.ports)
-        return Watching(
+        return WatchState(
             ports, heard, is_stepping, world.custody.is_on, reports.routing.has_statuses, is_shown
         )
 

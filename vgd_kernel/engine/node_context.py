@@ -38,7 +38,7 @@ from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.pieces import Pieces
 from vgd_kernel.model.placement import placement_of
-from vgd_kernel.model.witness import Witness
+from vgd_kernel.model.witness import StreamObserver
 
 ServiceT = TypeVar("ServiceT")
 
@@ -402,7 +402,7 @@ class NodeContext(CooperationMixin):
         """Return the step runner for the graph that this node starts."""
         return GraphSteps(self._world, self.id)
 
-    # `vgd_kernel.model.witness.WitnessContext`
+    # `vgd_kernel.model.witness.ObserverContext`
 
     def configs(self) -> Mapping[str, Node]:
         """Return the config of each node that runs here."""
@@ -422,7 +422,7 @@ class NodeContext(CooperationMixin):
         offers = self.commons.offers
         return {id: own[name].answer for id, own in offers.items() if name in own}
 
-    def witness(self, msgid: str, witness: Witness) -> Callable[[], None]:
+    def observe_streams(self, msgid: str, witness: StreamObserver) -> Callable[[], None]:
         """Set the stream observer of a message; return a function that removes it."""
         witnesses = self._world.witnesses
         witnesses[msgid] = witness

@@ -17,7 +17,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.model.table_values import own_value
+from vgd_kernel.model.table_values import native_value
 
 logger = logging.getLogger(__name__)
 
@@ -65,7 +65,7 @@ def _plain(where: str, values: Mapping[Any, Any]) -> dict[Any, Any]:
     copies = {}
     for key, value in values.items():
         if is_plain(value):
-            copies[key] = own_value(clone_value(value), zone=None)
+            copies[key] = native_value(clone_value(value), zone=None)
         elif isinstance(value, list) and key == HELD:
             copies[key] = [clone_value(piece) for piece in value if is_plain(piece)]
             left_out = len(value) - len(copies[key])
@@ -81,7 +81,7 @@ def _plain(where: str, values: Mapping[Any, Any]) -> dict[Any, Any]:
 
 def is_plain(value: Any, inside: tuple[int, ...] = ()) -> bool:
     """Return whether a value has only strings, numbers, bytes, dates, lists and dicts."""
-    if isinstance(value, _PLAIN) or own_value(value) is not value:
+    if isinstance(value, _PLAIN) or native_value(value) is not value:
         return True
     if id(value) in inside or not isinstance(value, (dict, list, tuple)):
         return False

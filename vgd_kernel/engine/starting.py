@@ -34,7 +34,7 @@ from vgd_kernel.engine.timers import run_timer
 from vgd_kernel.engine.watchdog import Interrupted, Watch
 from vgd_kernel.engine.world import World
 from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.confinement_rules import refuse_overstep
+from vgd_kernel.model.confinement_rules import check_allowed
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
 from vgd_kernel.model.expand import STATUS_TYPE
@@ -255,7 +255,7 @@ class Starter:
         if node.type.startswith("subflow:"):
             ctx.on_close(ctx.status)  # as Node-RED's instances do
         if config is not None and self._policy.confined:
-            refuse_overstep(config, self._policy, ctx.service)
+            check_allowed(config, self._policy, ctx.service)
         if config is not None and config.spec.modules:
             need_libraries(config.spec, node.id)
         if self.installation and config is not None and not python_sources(node.plan.entry):

@@ -30,7 +30,7 @@ from vgd_kernel.engine.running_node import RunningNode
 from vgd_kernel.engine.scheduler import Scheduler
 from vgd_kernel.engine.timers import Timers
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.witness import Witness
+from vgd_kernel.model.witness import StreamObserver
 
 Closer = Callable[[], Awaitable[None] | None]
 
@@ -88,5 +88,5 @@ class World:
     run_closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     custody: Custody = field(init=False)
     commons: SharedRunState = field(default_factory=SharedRunState)
-    witnesses: dict[str, Witness] = field(default_factory=dict)
+    witnesses: dict[str, StreamObserver] = field(default_factory=dict)
     hooks_read_payloads: Callable[[], bool] = bool

@@ -41,9 +41,9 @@ def annotated_types(hint: Any) -> tuple[str, ...]:
     """
     origin = typing.get_origin(hint)
     if origin in (typing.Union, types.UnionType):
-        return _joined(annotated_types(item) for item in typing.get_args(hint))
+        return _union(annotated_types(item) for item in typing.get_args(hint))
     if origin is typing.Literal:
-        return _joined(_NAMES.get(type(value), ()) for value in typing.get_args(hint))
+        return _union(_NAMES.get(type(value), ()) for value in typing.get_args(hint))
     if origin is typing.Annotated:
         return annotated_types(typing.get_args(hint)[0])
     if getattr(hint, "__name__", "") == "DataFrame":
@@ -62,7 +62,7 @@ def sent_types(hint: Any) -> tuple[str, ...]:
     return tuple(name for name in annotated_types(hint) if name != "null")
 
 
-def _joined(found: Iterable[tuple[str, ...]]) -> tuple[str, ...]:
+def _union(groups: Iterable[tuple[str, ...]]) -> tuple[str, ...]:
     """Return the union of the type names, or an empty tuple if any type is unknown."""
-    all_of = tuple(found)
+    all_of = tuple(groups)
     return tuple(dict.fromkeys(name for names in all_of for name in names)) if all(all_of) else ()

@@ -16,7 +16,7 @@ Permit = Literal["closed", "probe", "open"]
 
 
 @dataclass(frozen=True, slots=True)
-class Policy:
+class BreakerPolicy:
     """Timeouts, retries and circuit breaker thresholds for calls to one target.
 
     Attributes:
@@ -56,7 +56,7 @@ class Breaker:
         has_answered: The target has responded at least once.
     """
 
-    policy: Policy
+    policy: BreakerPolicy
     failures: int = 0
     until_s: float | None = None
     is_probing: bool = False

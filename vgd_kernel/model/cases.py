@@ -164,7 +164,7 @@ def parse_case(raw: Any, *, node: str = "", place: str = "tests") -> FlowCase:
     try:
         return FlowCase.model_validate(raw)
     except ValidationError as error:
-        found = [
+        problems = [
             _problem(
                 node,
                 ".".join([place, *map(str, item["loc"])]),
@@ -173,7 +173,7 @@ def parse_case(raw: Any, *, node: str = "", place: str = "tests") -> FlowCase:
             )
             for item in error.errors(include_url=False)
         ]
-        raise NodeConfigError(tuple(found)) from None
+        raise NodeConfigError(tuple(problems)) from None
 
 
 def cases_of(document: FlowDocument) -> tuple[FlowCase, ...]:
@@ -184,7 +184,7 @@ def cases_of(document: FlowDocument) -> tuple[FlowCase, ...]:
     """
     problems: list[Problem] = []
     cases: list[FlowCase] = []
-    for tab, place, raw in _written(document):
+    for tab, place, raw in _stored_cases(document):
         try:
             case = parse_case(raw, node=tab, place=place)
         except NodeConfigError as error:
@@ -202,7 +202,7 @@ def cases_of(document: FlowDocument) -> tuple[FlowCase, ...]:
 def check_cases(document: FlowDocument) -> tuple[Problem, ...]:
     """Return the problems of a flow's test cases: invalid fields and missing nodes."""
     problems: list[Problem] = []
-    for tab, place, raw in _written(document):
+    for tab, place, raw in _stored_cases(document):
         try:
             case = parse_case(raw, node=tab, place=place)
         except NodeConfigError as error:
@@ -241,8 +241,8 @@ def add_case(document: FlowDocument, case: FlowCase, *, tab: str | None = None) 
     Raises:
         UnknownNodeError: There is no such tab.
     """
-    keeper = _tab(document, tab)
-    own = dict(keeper.get("vgd") or {})
+    owner = _tab(document, tab)
+    own = dict(owner.get("vgd") or {})
     tests = [dict(raw) for raw in own.get("tests") or ()]
     written = case.to_json()
     for index, raw in enumerate(tests):
@@ -251,19 +251,19 @@ def add_case(document: FlowDocument, case: FlowCase, *, tab: str | None = None) 
             break
     else:
         tests.append(written)
-    document.update(keeper["id"], {"vgd": {**own, "tests": tests}})
+    document.update(owner["id"], {"vgd": {**own, "tests": tests}})
 
 
 def _tab(document: FlowDocument, tab: str | None) -> Mapping[str, Any]:
     if tab is not None:
         return document.find(tab)
-    found = next((entry for entry in document if entry["type"] == "tab"), None)
-    if found is None:
+    first = next((entry for entry in document if entry["type"] == "tab"), None)
+    if first is None:
         raise UnknownNodeError("The flow has no tab to store the test case in. Add a tab.")
-    return found
+    return first
 
 
-def _written(document: FlowDocument) -> Iterator[tuple[str, str, Any]]:
+def _stored_cases(document: FlowDocument) -> Iterator[tuple[str, str, Any]]:
     """Yield the tab ID, the path in the tab and the JSON value of each stored case."""
     for entry in document:
         own = entry.get("vgd")

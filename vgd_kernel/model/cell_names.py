@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 
 from vgd_kernel.model.python_syntax import parse_python
 
-CHANGERS = frozenset({"shuffle", "heapify", "heappush", "heappop", "heapreplace", "insort"})
+MUTATORS = frozenset({"shuffle", "heapify", "heappush", "heappop", "heapreplace", "insort"})
 """Standard library functions that mutate their arguments."""
 
 _IMPLICIT = frozenset({"__classdict__", "__conditional_annotations__"})
@@ -74,30 +74,30 @@ def names_of(source: str, number: int, functions: Iterable[str] = ()) -> CellNam
         SyntaxError: The code is not valid Python.
     """
     tree = parse_python(source)
-    found = CellNames()
+    names = CellNames()
     lines = source.splitlines()
     for statement in tree.body:
         if isinstance(statement, _DEFINITIONS):
-            _define(statement, lines, number, found)
-    own = {*functions, *(name for name, each in found.definitions.items() if each.is_function)}
-    found.writes = _stored(tree) - found.definitions.keys()
-    found.changes = {name for statement in tree.body for name in _changed(statement, own)}
-    _read(tree.body, set(), found.reads)
-    return found
+            _define(statement, lines, number, names)
+    own = {*functions, *(name for name, each in names.definitions.items() if each.is_function)}
+    names.writes = _stored(tree) - names.definitions.keys()
+    names.changes = {name for statement in tree.body for name in _changed(statement, own)}
+    _read(tree.body, set(), names.reads)
+    return names
 
 
-def _define(statement: ast.stmt, lines: Sequence[str], number: int, found: CellNames) -> None:
+def _define(statement: ast.stmt, lines: Sequence[str], number: int, names: CellNames) -> None:
     decorators = getattr(statement, "decorator_list", [])
     first = min([statement.lineno, *(each.lineno for each in decorators)])
     source = "\n".join(lines[first - 1 : statement.end_lineno])
     if ";" in source:  # other statements may share its lines
         source = ast.unparse(statement)
     if isinstance(statement, ast.ImportFrom) and statement.names[0].name == "*":
-        found.everything.append(source)
+        names.everything.append(source)
         return
     is_function = isinstance(statement, (ast.FunctionDef, ast.AsyncFunctionDef))
-    made = Definition(source, frozenset(_used(statement)), (number, first), is_function)
-    found.definitions.update(dict.fromkeys(_bound(statement), made))
+    definition = Definition(source, frozenset(_used(statement)), (number, first), is_function)
+    names.definitions.update(dict.fromkeys(_bound(statement), definition))
 
 
 def _bound(statement: ast.stmt) -> Iterator[str]:
@@ -150,8 +150,8 @@ def _stored(tree: ast.AST) -> set[str]:
         return set()
     if isinstance(tree, _DEFINITIONS):
         return set(_bound(tree))
-    found = {tree.id} if isinstance(tree, ast.Name) and isinstance(tree.ctx, ast.Store) else set()
-    return found.union(*(_stored(child) for child in ast.iter_child_nodes(tree)))
+    names = {tree.id} if isinstance(tree, ast.Name) and isinstance(tree.ctx, ast.Store) else set()
+    return names.union(*(_stored(child) for child in ast.iter_child_nodes(tree)))
 
 
 def _changed(statement: ast.stmt, functions: set[str]) -> Iterator[str]:
@@ -163,7 +163,7 @@ def _changed(statement: ast.stmt, functions: set[str]) -> Iterator[str]:
             called = node.value.func
             yield from _root(called) if isinstance(called, ast.Attribute) else ()
             name = called.attr if isinstance(called, ast.Attribute) else getattr(called, "id", "")
-            if name in CHANGERS or name in functions:
+            if name in MUTATORS or name in functions:
                 for argument in node.value.args:
                     yield from _root(argument)
 
@@ -175,7 +175,7 @@ def _root(node: ast.AST) -> Iterator[str]:
         yield node.id
 
 
-def _read(body: Iterable[ast.stmt], sure: set[str], reads: set[str]) -> set[str]:
+def _read(body: Iterable[ast.stmt], assigned: set[str], reads: set[str]) -> set[str]:
     """Add the names that statements read to ``reads``, and return those definitely assigned.
 
     A loop is assumed to run at least once.
@@ -183,35 +183,39 @@ def _read(body: Iterable[ast.stmt], sure: set[str], reads: set[str]) -> set[str]
     for statement in body:
         match statement:
             case ast.For() | ast.AsyncFor():
-                reads |= _used(statement.iter) - sure
-                sure = _read(statement.body, sure | _stored(statement.target), reads)
-                sure = _read(statement.orelse, sure, reads)
+                reads |= _used(statement.iter) - assigned
+                assigned = _read(statement.body, assigned | _stored(statement.target), reads)
+                assigned = _read(statement.orelse, assigned, reads)
             case ast.While():
-                reads |= _used(statement.test) - sure
-                sure = _read(statement.body, sure, reads)
+                reads |= _used(statement.test) - assigned
+                assigned = _read(statement.body, assigned, reads)
             case ast.If():
-                reads |= _used(statement.test) - sure
-                branches = [_read(part, sure, reads) for part in (statement.body, statement.orelse)]
-                reads |= (branches[0] ^ branches[1]) - sure  # may keep the old value
-                sure = branches[0] & branches[1]
+                reads |= _used(statement.test) - assigned
+                branches = [
+                    _read(part, assigned, reads) for part in (statement.body, statement.orelse)
+                ]
+                reads |= (branches[0] ^ branches[1]) - assigned  # may keep the old value
+                assigned = branches[0] & branches[1]
             case ast.With() | ast.AsyncWith():
                 for item in statement.items:
-                    reads |= _used(item.context_expr) - sure
-                    sure = sure | (_stored(item.optional_vars) if item.optional_vars else set())
-                sure = _read(statement.body, sure, reads)
+                    reads |= _used(item.context_expr) - assigned
+                    assigned = assigned | (
+                        _stored(item.optional_vars) if item.optional_vars else set()
+                    )
+                assigned = _read(statement.body, assigned, reads)
             case ast.Try():
-                tried = _read([*statement.body, *statement.orelse], sure, reads)
+                tried = _read([*statement.body, *statement.orelse], assigned, reads)
                 for handler in statement.handlers:
-                    reads |= (_used(handler.type) if handler.type else set()) - sure
-                    given = {handler.name} if handler.name else set()
-                    _read(handler.body, sure | given, reads)
-                sure = _read(statement.finalbody, tried, reads)
+                    reads |= (_used(handler.type) if handler.type else set()) - assigned
+                    bound = {handler.name} if handler.name else set()
+                    _read(handler.body, assigned | bound, reads)
+                assigned = _read(statement.finalbody, tried, reads)
             case ast.Import() | ast.ImportFrom():
-                sure = sure | set(_bound(statement))
+                assigned = assigned | set(_bound(statement))
             case ast.AugAssign():
-                reads |= (_used(statement) | _stored(statement.target)) - sure
-                sure = sure | _stored(statement.target)
+                reads |= (_used(statement) | _stored(statement.target)) - assigned
+                assigned = assigned | _stored(statement.target)
             case _:
-                reads |= _used(statement) - sure
-                sure = sure | _stored(statement)
-    return sure
+                reads |= _used(statement) - assigned
+                assigned = assigned | _stored(statement)
+    return assigned

@@ -10,7 +10,7 @@ import threading
 from contextlib import ContextDecorator
 
 
-class Changing(ContextDecorator):
+class DocumentLock(ContextDecorator):
     """A reentrant lock for changes to flow documents. Use it with ``with`` or as a decorator.
 
     JupyterLab handles canvas edits in a separate thread (a kernel subshell, see Jupyter Enhancement
@@ -27,6 +27,6 @@ class Changing(ContextDecorator):
         self._lock.release()
 
 
-changing = Changing()
+document_lock = DocumentLock()
 """Held while a document changes and its observers run, so they must not wait for a thread. All
 documents share it, because changes are short and a document with a lock cannot be pickled."""

@@ -19,17 +19,17 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
-from vgd_kernel.model.breaker import Breaker, Policy
+from vgd_kernel.model.breaker import Breaker, BreakerPolicy
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, RequestError
 
 LIST, SWITCH = "circuits", "switch circuit"
 """The names of the queries that a node with circuits answers."""
 
-MOST_TARGETS = 256
+MAX_TARGETS = 256
 """The limit per node. Beyond it, the least recently used target is evicted."""
 
-BY_ORDER = Policy(trips_after=0, open_s=10.0)
+MANUAL = BreakerPolicy(trips_after=0, open_s=10.0)
 """Opens only on request, and then allows a probe every 10 s."""
 
 
@@ -66,11 +66,11 @@ class Circuits:
         ctx.offer(LIST, self._list, reads=True)
         ctx.offer(SWITCH, self._switch)
 
-    def breaker(self, target: str, policy: Policy = BY_ORDER) -> Breaker:
+    def breaker(self, target: str, policy: BreakerPolicy = MANUAL) -> Breaker:
         """Return a target's breaker, which uses ``ctx.now``. The name must hold no secret."""
         breaker = self._breakers.pop(target) if target in self._breakers else Breaker(policy)
         self._breakers[target] = breaker
-        if len(self._breakers) > MOST_TARGETS:
+        if len(self._breakers) > MAX_TARGETS:
             del self._breakers[next(iter(self._breakers))]
         return breaker
 

@@ -16,10 +16,10 @@ from vgd_kernel.model.cases import Expected
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.serialise import to_jsonable
 
-LONGEST = 160
+MAX_VALUE_CHARS = 160
 """The number of characters of a value that a difference shows."""
 
-MOST = 12
+MAX_DIFFERENCES = 12
 """The number of differences reported per message. An unrelated message has hundreds."""
 
 
@@ -41,59 +41,61 @@ def compare(
         return (f"got {_messages(len(arrived))}, expected {expected.count}",)
     skipped = tuple(ignored)
     seen = [_without(to_jsonable(msg), skipped) for msg in arrived]
-    wanted = [_without(to_jsonable(msg), skipped) for msg in expected.messages]
+    patterns = [_without(to_jsonable(msg), skipped) for msg in expected.messages]
     if expected.mode == "contains":
-        return _contained(wanted, seen)
-    found: list[str] = []
-    for index, (want, saw) in enumerate(zip(wanted, seen, strict=False)):
-        found += _told(f"message {index + 1}", want, saw, whole=expected.mode == "exact")
-    for index in range(len(seen), len(wanted)):
-        found.append(f"message {index + 1} is missing: expected {shown(wanted[index])}")
-    for index in range(len(wanted), len(seen)):
-        found.append(f"message {index + 1} is unexpected: got {shown(seen[index])}")
-    return tuple(found)
+        return _contained(patterns, seen)
+    lines: list[str] = []
+    for index, (pattern, actual) in enumerate(zip(patterns, seen, strict=False)):
+        lines += _describe(f"message {index + 1}", pattern, actual, whole=expected.mode == "exact")
+    for index in range(len(seen), len(patterns)):
+        lines.append(f"message {index + 1} is missing: expected {shown(patterns[index])}")
+    for index in range(len(patterns), len(seen)):
+        lines.append(f"message {index + 1} is unexpected: got {shown(seen[index])}")
+    return tuple(lines)
 
 
-def differences(want: Any, saw: Any, *, whole: bool) -> list[tuple[str, str]]:
+def differences(expected: Any, actual: Any, *, whole: bool) -> list[tuple[str, str]]:
     """Return the path and a description of each difference between two JSON values.
 
     With ``whole``, an unexpected key is a difference too.
     """
-    found: list[tuple[str, str]] = []
-    _differ(want, saw, "", found, whole=whole)
-    return found
+    diffs: list[tuple[str, str]] = []
+    _differ(expected, actual, "", diffs, whole=whole)
+    return diffs
 
 
 def shown(value: Any) -> str:
-    """Return a value as one line of JSON, cut to `LONGEST` characters."""
+    """Return a value as one line of JSON, cut to `MAX_VALUE_CHARS` characters."""
     text = json.dumps(value, ensure_ascii=False)
-    return text if len(text) <= LONGEST else text[: LONGEST - 1] + "…"
+    return text if len(text) <= MAX_VALUE_CHARS else text[: MAX_VALUE_CHARS - 1] + "…"
 
 
-def _differ(want: Any, saw: Any, path: str, found: list[tuple[str, str]], *, whole: bool) -> None:
-    if isinstance(want, dict) and isinstance(saw, dict):
-        for key, value in want.items():
+def _differ(
+    expected: Any, actual: Any, path: str, diffs: list[tuple[str, str]], *, whole: bool
+) -> None:
+    if isinstance(expected, dict) and isinstance(actual, dict):
+        for key, value in expected.items():
             inner = _property(path, key)
-            if key in saw:
-                _differ(value, saw[key], inner, found, whole=whole)
+            if key in actual:
+                _differ(value, actual[key], inner, diffs, whole=whole)
             else:
-                found.append((inner, f"is missing, expected {shown(value)}"))
-        more = [key for key in saw if key not in want] if whole else []
-        found += [
-            (_property(path, key), f"got {shown(saw[key])}, but this key was not expected")
+                diffs.append((inner, f"is missing, expected {shown(value)}"))
+        more = [key for key in actual if key not in expected] if whole else []
+        diffs += [
+            (_property(path, key), f"got {shown(actual[key])}, but this key was not expected")
             for key in more
         ]
-    elif isinstance(want, list) and isinstance(saw, list):
-        for index, (one, other) in enumerate(zip(want, saw, strict=False)):
-            _differ(one, other, f"{path}[{index}]", found, whole=whole)
-        if len(want) != len(saw):
-            found.append((path, f"got {len(saw)} items, expected {len(want)}"))
-    elif not _equal(want, saw):
-        found.append((path, f"got {shown(saw)}, expected {shown(want)}"))
+    elif isinstance(expected, list) and isinstance(actual, list):
+        for index, (one, other) in enumerate(zip(expected, actual, strict=False)):
+            _differ(one, other, f"{path}[{index}]", diffs, whole=whole)
+        if len(expected) != len(actual):
+            diffs.append((path, f"got {len(actual)} items, expected {len(expected)}"))
+    elif not _equal(expected, actual):
+        diffs.append((path, f"got {shown(actual)}, expected {shown(expected)}"))
 
 
-def _equal(want: Any, saw: Any) -> bool:
-    return isinstance(want, bool) == isinstance(saw, bool) and bool(want == saw)
+def _equal(expected: Any, actual: Any) -> bool:
+    return isinstance(expected, bool) == isinstance(actual, bool) and bool(expected == actual)
 
 
 def _property(path: str, key: str) -> str:
@@ -103,30 +105,32 @@ def _property(path: str, key: str) -> str:
     return f"{path}.{name}" if path else name
 
 
-def _told(what: str, want: Any, saw: Any, *, whole: bool) -> list[str]:
-    found = differences(want, saw, whole=whole)
-    lines = [f"{what}{', ' + path if path else ''}: {text}" for path, text in found[:MOST]]
-    if len(found) > MOST:
-        lines.append(f"{what}: {len(found) - MOST} more differences")
+def _describe(what: str, expected: Any, actual: Any, *, whole: bool) -> list[str]:
+    diffs = differences(expected, actual, whole=whole)
+    lines = [
+        f"{what}{', ' + path if path else ''}: {text}" for path, text in diffs[:MAX_DIFFERENCES]
+    ]
+    if len(diffs) > MAX_DIFFERENCES:
+        lines.append(f"{what}: {len(diffs) - MAX_DIFFERENCES} more differences")
     return lines
 
 
-def _contained(wanted: Sequence[Any], seen: Sequence[Any]) -> tuple[str, ...]:
+def _contained(patterns: Sequence[Any], seen: Sequence[Any]) -> tuple[str, ...]:
     """Match each expected message to an actual one, in order."""
-    found: list[str] = []
+    lines: list[str] = []
     start = 0
-    for index, want in enumerate(wanted):
+    for index, pattern in enumerate(patterns):
         matches = (
-            n for n in range(start, len(seen)) if not differences(want, seen[n], whole=False)
+            n for n in range(start, len(seen)) if not differences(pattern, seen[n], whole=False)
         )
         match = next(matches, None)
         if match is None:
             after = f" after message {start}" if start else ""
-            text = f"expected message {index + 1}, {shown(want)}, is not among the "
-            found.append(f"{text}{_messages(len(seen) - start)} received{after}")
+            text = f"expected message {index + 1}, {shown(pattern)}, is not among the "
+            lines.append(f"{text}{_messages(len(seen) - start)} received{after}")
         else:
             start = match + 1
-    return tuple(found)
+    return tuple(lines)
 
 
 def _messages(count: int) -> str:
@@ -135,8 +139,8 @@ def _messages(count: int) -> str:
 
 def _without(msg: Any, ignored: Iterable[str]) -> Any:
     """Return a copy of a message without the ignored properties."""
-    kept = copy.deepcopy(msg)
+    result = copy.deepcopy(msg)
     for path in ignored:
         with contextlib.suppress(ExpressionError):  # not in this message
-            paths.delete(kept, path)
-    return kept
+            paths.delete(result, path)
+    return result

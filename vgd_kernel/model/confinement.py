@@ -41,7 +41,7 @@ LEVEL_TEXTS: Mapping[Level, str] = {
     "namespaces": "limits, Landlock and seccomp inside bubblewrap",
 }
 
-Overstep = Literal[
+Violation = Literal[
     "time", "cpu", "memory", "output", "files", "network", "processes", "system", "crash", "refused"
 ]
 
@@ -54,7 +54,7 @@ class SandboxError(FlowError):
         code: The error code for catch nodes, such as ``sandbox-time`` or ``sandbox-files``.
     """
 
-    def __init__(self, text: str, kind: Overstep) -> None:
+    def __init__(self, text: str, kind: Violation) -> None:
         super().__init__(text)
         self.kind = kind
         self.code = f"sandbox-{kind}"
@@ -199,9 +199,9 @@ def _covers(rule: str, name: str) -> bool:
 
 def _common(first: Iterable[str], second: Iterable[str]) -> tuple[str, ...]:
     """Return the rules of each side that the other side covers."""
-    ours, theirs = tuple(first), tuple(second)
-    common = {rule for rule in ours if any(_covers(wider, rule) for wider in theirs)}
-    common |= {rule for rule in theirs if any(_covers(wider, rule) for wider in ours)}
+    left, right = tuple(first), tuple(second)
+    common = {rule for rule in left if any(_covers(wider, rule) for wider in right)}
+    common |= {rule for rule in right if any(_covers(wider, rule) for wider in left)}
     return tuple(sorted(common))
 
 

@@ -83,7 +83,7 @@ def kinds_of(cls: type[Node]) -> tuple[str, ...]:
     return tuple(kind for kind in kinds if kind in KINDS)
 
 
-def overstep_of(node: Node, policy: Policy) -> str:
+def violation_of(node: Node, policy: Policy) -> str:
     """Describe how an unguarded node would reach outside the sandbox. Empty if it would not."""
     config: Any = node
     spec, cls = node.spec, type(node)
@@ -135,25 +135,27 @@ def refusals(
         policy: The policy of its flow.
         service: Finds the node's services. Without a guard, only type names are checked.
     """
-    if is_allowed(node, policy) or not (overstep := overstep_of(node, policy)):
+    if is_allowed(node, policy) or not (violation := violation_of(node, policy)):
         return
     cls, guard = type(node), NO_GUARD if service is None else guard_of(service)
     if service is not None and guard.is_active and _is_builtin(cls) and cls.spec.guarded:
         reach = node.reach()
-        if lacking := list(refused_reach(reach, service)):
-            yield from lacking
+        if denied := list(refused_reach(reach, service)):
+            yield from denied
             return
         kinds, has_paths = kinds_of(cls), policy.read or policy.write
         has_any = ("files" in kinds and has_paths) or ("network" in kinds and policy.network)
         if not (has_any or reach.unguarded):  # every message would be refused
             kind, what = ("read", "PATH") if "files" in kinds else ("host", "HOST")
-            text = f"The sandbox refused this node: the flow is sandboxed, and the node {overstep}."
+            text = (
+                f"The sandbox refused this node: the flow is sandboxed, and the node {violation}."
+            )
             yield kind, "", SandboxError(f"{text} {how_to_grant(kind, what)}", "refused")
             return
-        overstep = reach.unguarded
-    if overstep:
+        violation = reach.unguarded
+    if violation:
         name = allowed_as(cls)
-        text = f"The sandbox refused this node: the flow is sandboxed, and the node {overstep}."
+        text = f"The sandbox refused this node: the flow is sandboxed, and the node {violation}."
         yield "node", name, SandboxError(f"{text} {how_to_grant('node', name)}", "refused")
 
 
@@ -180,7 +182,7 @@ def address_of(host: str, port: int) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
-def refuse_overstep(node: Node, policy: Policy, service: FindService | None = None) -> None:
+def check_allowed(node: Node, policy: Policy, service: FindService | None = None) -> None:
     """Check that a node may start under a policy.
 
     Raises:

@@ -23,7 +23,7 @@ from typing import Any, Protocol
 
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.people import GoOn, People, Question
+from vgd_kernel.model.people import AnswerHandler, People, Question
 from vgd_kernel.model.pieces import Follower, Pieces
 
 
@@ -115,7 +115,9 @@ class Cooperation(Protocol):
             reads: The query changes nothing, so users with read-only access may call it.
         """
 
-    def people(self, go_on: GoOn, *, on_change: Callable[[int], None] | None = None) -> People:
+    def people(
+        self, go_on: AnswerHandler, *, on_change: Callable[[int], None] | None = None
+    ) -> People:
         """Return the object with which this node asks a person. Call it once, in ``start``.
 
         Args:

@@ -45,13 +45,13 @@ def clones(msg: Message, count: int) -> list[Message]:
         copiers = [(key, _copier(value, seen)) for key, value in nested]
     except (_IrregularError, RecursionError):
         return [clone(msg) for _ in range(count)]
-    made = []
+    result = []
     for _ in range(count):
         copied = msg.copy()
         for key, copier in copiers:
             copied[key] = copier()
-        made.append(copied)
-    return made
+        result.append(copied)
+    return result
 
 
 def copier(value: Any) -> Copier:

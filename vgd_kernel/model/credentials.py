@@ -19,8 +19,8 @@ class Credentials(Mapping[str, str]):
     """Secrets by name. A missing name gives an empty string, and the repr hides the values."""
 
     def __init__(self, values: Mapping[str, Any] | None = None) -> None:
-        given = values.items() if isinstance(values, Mapping) else ()
-        self._values = {str(key): str(value) for key, value in given if value not in (None, "")}
+        items = values.items() if isinstance(values, Mapping) else ()
+        self._values = {str(key): str(value) for key, value in items if value not in (None, "")}
 
     def __getitem__(self, name: str) -> str:
         return self._values.get(name, "")

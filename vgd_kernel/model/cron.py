@@ -29,8 +29,8 @@ from vgd_kernel.model.cron_fields import (
     WEEKDAY,
     WEEKDAY_OF_NODE_RED,
     YEAR,
+    CronField,
     Days,
-    Field,
     read_days,
     read_numbers,
 )
@@ -38,13 +38,13 @@ from vgd_kernel.model.errors import ExpressionError
 
 Value = TypeVar("Value")
 
-WORDS = {
+ALIASES = {
     "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *",
     "@weekly": "0 0 * * 0", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@hourly": "0 * * * *",
 }  # fmt: skip
 """Aliases for expressions."""
 
-MOST_YEARS = 50
+MAX_YEARS = 50
 """How far ahead to search. February 29 falls on a given weekday every 28 years."""
 
 
@@ -83,7 +83,7 @@ class Cron:
         """Return the next naive time, ignoring DST, or None if there is none in 50 years."""
         begin = after.replace(microsecond=0, fold=0) + timedelta(seconds=1)
         year, month = begin.year, begin.month
-        while year <= begin.year + MOST_YEARS:
+        while year <= begin.year + MAX_YEARS:
             if month in self.months and (self.years is None or year in self.years):
                 for day in sorted(self._days(year, month)):
                     date = datetime(year, month, day)  # noqa: DTZ001 - of any zone
@@ -148,9 +148,9 @@ def read_cron(text: str, *, node_red: bool = False) -> Cron:
         ExpressionError: A field is invalid, or no day matches.
     """
     word = text.strip().lower()
-    if word.startswith("@") and word not in WORDS:
-        raise _error(text, f"unknown alias {word}", f"one of {', '.join(WORDS)}")
-    fields = WORDS.get(word, text).upper().split()
+    if word.startswith("@") and word not in ALIASES:
+        raise _error(text, f"unknown alias {word}", f"one of {', '.join(ALIASES)}")
+    fields = ALIASES.get(word, text).upper().split()
     if not 5 <= len(fields) <= 7:
         fields_expected = "five fields (minute hour day month weekday), such as 30 8 * * MON-FRI"
         raise _error(text, f"it has {len(fields)} fields", fields_expected)
@@ -166,7 +166,7 @@ def read_cron(text: str, *, node_red: bool = False) -> Cron:
     )
     weekday = WEEKDAY_OF_NODE_RED if node_red else WEEKDAY
     in_month, in_week = (
-        _read(text, field, content, partial(_fitting, node_red=node_red))
+        _read(text, field, content, partial(_matching_days, node_red=node_red))
         for field, content in ((DAY, fields[3]), (weekday, fields[5]))
     )
     cron = Cron(
@@ -179,7 +179,9 @@ def read_cron(text: str, *, node_red: bool = False) -> Cron:
     return cron
 
 
-def _read(text: str, field: Field, content: str, read: Callable[[Field, str], Value]) -> Value:
+def _read(
+    text: str, field: CronField, content: str, read: Callable[[CronField, str], Value]
+) -> Value:
     try:
         return read(field, content)
     except ValueError:
@@ -187,7 +189,7 @@ def _read(text: str, field: Field, content: str, read: Callable[[Field, str], Va
         raise _error(text, seen, field.example) from None
 
 
-def _fitting(field: Field, text: str, *, node_red: bool) -> Days | None:
+def _matching_days(field: CronField, text: str, *, node_red: bool) -> Days | None:
     """Return the days that a field matches, or None if the other day field decides."""
     items = text.split(",")
     stars = ("*", "?", "*/1") if node_red else ("*", "?")

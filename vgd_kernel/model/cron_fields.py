@@ -13,7 +13,7 @@ _NTH = re.compile(r"(.+)#([1-5])")
 
 
 @dataclass(frozen=True, slots=True)
-class Field:
+class CronField:
     """The allowed values of one field of a cron expression.
 
     Attributes:
@@ -37,10 +37,10 @@ class Field:
 
     def values(self, item: str) -> list[int]:
         """Return the values of an item without suffixes, in its order; raise ValueError."""
-        found = _ITEM.fullmatch(item)
-        if found is None:
+        match = _ITEM.fullmatch(item)
+        if match is None:
             raise ValueError(item)
-        star, begin, end, step = found.groups()
+        star, begin, end, step = match.groups()
         if star:
             values = list(range(self.first, self.last + 1))
         else:
@@ -71,16 +71,16 @@ class Field:
         return value
 
 
-SECOND = Field("second", 0, 59, "0 to 59")
-MINUTE = Field("minute", 0, 59, "0 to 59, such as 30 or */15")
-HOUR = Field("hour", 0, 23, "0 to 23, such as 6 or 8-18")
-DAY = Field("day of the month", 1, 31, "1 to 31, L, or a day with W, such as 15W", turns=False)
-MONTH = Field("month", 1, 12, "1 to 12, or JAN to DEC", _MONTHS)
-WEEKDAY = Field(
+SECOND = CronField("second", 0, 59, "0 to 59")
+MINUTE = CronField("minute", 0, 59, "0 to 59, such as 30 or */15")
+HOUR = CronField("hour", 0, 23, "0 to 23, such as 6 or 8-18")
+DAY = CronField("day of the month", 1, 31, "1 to 31, L, or a day with W, such as 15W", turns=False)
+MONTH = CronField("month", 1, 12, "1 to 12, or JAN to DEC", _MONTHS)
+WEEKDAY = CronField(
     "weekday", 0, 6, "0 to 7, or SUN to SAT, such as MON-FRI or FRI#2", _WEEKDAYS, ends_with_7=True
 )
 WEEKDAY_OF_NODE_RED = replace(WEEKDAY, ends_with_7=False)
-YEAR = Field("year", 1970, 2199, "1970 to 2199", turns=False)
+YEAR = CronField("year", 1970, 2199, "1970 to 2199", turns=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,12 +108,12 @@ class Days:
     def of(self, year: int, month: int) -> set[int]:
         """Return the matching days of a month."""
         before, length = monthrange(year, month)  # weekday of the first, Monday is 0
-        found = {day for day in self.days if day <= length}
-        found |= {_nearest(min(day, length), before, length) for day in self.nearest}
+        days = {day for day in self.days if day <= length}
+        days |= {_nearest(min(day, length), before, length) for day in self.nearest}
         if self.last_day:
-            found.add(length)
+            days.add(length)
         if self.last_weekday:
-            found.add(_nearest(length, before, length))
+            days.add(_nearest(length, before, length))
         for day in range(1, length + 1) if self.weekdays or self.nth or self.last else ():
             weekday = (before + day) % 7
             if (
@@ -121,8 +121,8 @@ class Days:
                 or (weekday, (day + 6) // 7) in self.nth
                 or (weekday in self.last and day + 7 > length)
             ):
-                found.add(day)
-        return found
+                days.add(day)
+        return days
 
 
 def _nearest(day: int, before: int, length: int) -> int:
@@ -132,12 +132,12 @@ def _nearest(day: int, before: int, length: int) -> int:
     return moved + (3 if moved < 1 else -3 if moved > length else 0)
 
 
-def read_numbers(field: Field, text: str) -> set[int]:
+def read_numbers(field: CronField, text: str) -> set[int]:
     """Return the values of a field, or raise ValueError."""
     return {value for item in text.split(",") for value in field.values(item)}
 
 
-def read_days(field: Field, items: list[str]) -> Days:
+def read_days(field: CronField, items: list[str]) -> Days:
     """Return the days that the items of a day field match, or raise ValueError."""
     plain, nearest, last = set[int](), set[int](), set[int]()
     nth = set[tuple[int, int]]()
@@ -149,8 +149,8 @@ def read_days(field: Field, items: list[str]) -> Days:
             nearest.update(field.values(item[:-1]))
         elif field is not DAY and item.endswith("L"):
             last.update(field.values(item[:-1]))
-        elif field is not DAY and (found := _NTH.fullmatch(item)):
-            nth.update((weekday, int(found[2])) for weekday in field.values(found[1]))
+        elif field is not DAY and (match := _NTH.fullmatch(item)):
+            nth.update((weekday, int(match[2])) for weekday in field.values(match[1]))
         else:
             plain.update(field.values(item))
     return Days(

@@ -57,10 +57,10 @@ def _following(cron: Cron, after: float, zone: tzinfo | None) -> float | None:
     while True:
         ahead = _offset(after, zone)
         local = datetime.fromtimestamp(after, zone).replace(tzinfo=None)
-        found = cron.next_local(local)
-        if found is None:
+        candidate = cron.next_local(local)
+        if candidate is None:
             return None
-        moment = after + (found - local).total_seconds()
+        moment = after + (candidate - local).total_seconds()
         change = _change(after, moment, zone)
         if change is None:
             return moment

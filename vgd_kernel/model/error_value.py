@@ -23,7 +23,7 @@ class ErrorValue(dict[str, Any]):
         """Return ``String(error)``."""
         return ": ".join(filter(None, (self["name"], self["message"])))
 
-    def told(self) -> dict[str, Any]:
+    def summary(self) -> dict[str, Any]:
         """Return the properties to display: name, message and code."""
         return {key: self[key] for key in ("name", "message", "code") if key in self}
 

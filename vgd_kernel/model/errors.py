@@ -360,10 +360,10 @@ def short_traceback(error: Exception) -> list[str]:
     """Return the traceback for a notebook: the message and the user's line that caused it."""
     own = __file__.removesuffix("model/errors.py")
     frames = traceback.extract_tb(error.__traceback__)
-    theirs = [frame for frame in frames if not frame.filename.startswith(own)]
+    user_frames = [frame for frame in frames if not frame.filename.startswith(own)]
     shown = [str(error)]
-    if theirs and "IPython" not in theirs[-1].filename:  # that calls magics
-        shown.append(f"In line {theirs[-1].lineno}: {theirs[-1].line}")
+    if user_frames and "IPython" not in user_frames[-1].filename:  # that calls magics
+        shown.append(f"In line {user_frames[-1].lineno}: {user_frames[-1].line}")
     return shown
 
 

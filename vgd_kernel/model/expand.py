@@ -21,7 +21,7 @@ SUBFLOW_PREFIX = "subflow:"
 STATUS_TYPE = "subflow-status"
 """The type of the node that represents the status output of a subflow instance."""
 
-MOST_PORTS = 1000
+MAX_PORTS = 1000
 """Wires from higher ports are ignored. Node-RED's form allows a function node at most 500."""
 
 LISTENERS = frozenset({"complete", "catch", "status"})
@@ -100,7 +100,7 @@ def expand(entries: Iterable[Mapping[str, Any]]) -> Expanded:
 
 def _link_wires(entries: Iterable[Mapping[str, Any]]) -> dict[str, list[str]]:
     """Return the targets of each ``link out``; a link counts when either end declares it."""
-    found: dict[str, dict[str, None]] = {}
+    targets: dict[str, dict[str, None]] = {}
     outs = []
     for entry in entries:
         links = entry.get("links")
@@ -108,11 +108,11 @@ def _link_wires(entries: Iterable[Mapping[str, Any]]) -> dict[str, list[str]]:
             continue
         if entry["type"] == "link in":
             for source in links:
-                found.setdefault(str(source), {})[entry["id"]] = None
+                targets.setdefault(str(source), {})[entry["id"]] = None
         elif entry["type"] == "link out" and entry.get("mode", "link") == "link":
-            found.setdefault(entry["id"], {}).update(dict.fromkeys(map(str, links)))
+            targets.setdefault(entry["id"], {}).update(dict.fromkeys(map(str, links)))
             outs.append(entry["id"])
-    return {id: list(found[id]) for id in outs}
+    return {id: list(targets[id]) for id in outs}
 
 
 class _Expansion:
@@ -252,26 +252,26 @@ def _ends(port: Mapping[str, Any]) -> Iterator[tuple[str, int]]:
     wires = port.get("wires")
     for end in wires if isinstance(wires, list) else ():
         number = str(end.get("port") or 0) if isinstance(end, dict) else ""
-        if number.isdecimal() and int(number) < MOST_PORTS:
+        if number.isdecimal() and int(number) < MAX_PORTS:
             yield str(end.get("id", "")), int(number)
 
 
 def _copy(child: Entry, instance: str, ids: Mapping[str, str]) -> Entry:
     """Copy an inner node with a new ID, and point its references to siblings at their copies."""
-    made = copy.deepcopy(child)
-    for key, value in made.items():
+    node = copy.deepcopy(child)
+    for key, value in node.items():
         if key == "wires" and isinstance(value, list):
-            made[key] = [[ids[t] for t in port if t in ids] for port in _wires(made)]
+            node[key] = [[ids[t] for t in port if t in ids] for port in _wires(node)]
         elif key == "scope" and child["type"] in LISTENERS and isinstance(value, list):
-            made[key] = [ids.get(target, "") for target in value]
+            node[key] = [ids.get(target, "") for target in value]
         elif isinstance(value, list) and (
             key == "links" or (key == "tools" and has_role(child, "calls tools"))
         ):
-            made[key] = [ids.get(target, target) for target in map(str, value)]
+            node[key] = [ids.get(target, target) for target in map(str, value)]
         elif isinstance(value, str) and value in ids:
-            made[key] = ids[value]
-    made["z"] = instance
-    return made
+            node[key] = ids[value]
+    node["z"] = instance
+    return node
 
 
 def bad_instance(entry: Mapping[str, Any], id: str, *, known: bool) -> Problem:

@@ -26,7 +26,7 @@ from pydantic import (
 from pydantic_core import PydanticCustomError
 
 from vgd_kernel.model import paths
-from vgd_kernel.model.config_problems import DOUBT
+from vgd_kernel.model.config_problems import WARNING_TYPE
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import ExpressionError, explained
 from vgd_kernel.model.js.jsonata import compile_jsonata
@@ -70,7 +70,7 @@ def _choice(value: Any, handler: ValidatorFunctionWrapHandler, info: ValidationI
     try:
         return handler(value)
     except ValidationError as error:
-        raise doubt(str(error.errors()[0]["msg"])) from None
+        raise field_warning(str(error.errors()[0]["msg"])) from None
 
 
 def _check_box(value: Any, handler: ValidatorFunctionWrapHandler, info: ValidationInfo) -> Any:
@@ -91,9 +91,9 @@ def checked(method: Callable[[ModelT], ModelT]) -> Any:
     return model_validator(mode="after")(check)
 
 
-def doubt(text: str) -> PydanticCustomError:
+def field_warning(text: str) -> PydanticCustomError:
     """Return a validation error that is only a warning, because the node still runs."""
-    return PydanticCustomError(DOUBT, text)
+    return PydanticCustomError(WARNING_TYPE, text)
 
 
 CheckBox = Annotated[bool, Strict(), WrapValidator(_check_box)]

@@ -37,7 +37,7 @@ class _Member:
 
 
 @dataclass(frozen=True, slots=True)
-class _Written:
+class _StoredEntry:
     """An entry of the file, with its canonical text for comparison and its offsets."""
 
     entry: Entry
@@ -47,7 +47,7 @@ class _Written:
 
 
 @dataclass(frozen=True, slots=True)
-class _Gaps:
+class _Separators:
     """The whitespace and separators inside a JSON object."""
 
     open: str
@@ -55,7 +55,7 @@ class _Gaps:
     comma: str
     close: str
 
-    def deeper(self) -> _Gaps:
+    def deeper(self) -> _Separators:
         """Return the separators for the next nesting level."""
         if "\n" not in self.open:
             return self
@@ -79,7 +79,7 @@ class FileStyle:
         members = [] if self._canonical else _members(source, _start_of_flow(source))
         places = members or [_Member("", 0, 0, 0)] * len(entries)
         self._items = {
-            entry["id"]: _Written(entry, _text(entry), member.start, member.end)
+            entry["id"]: _StoredEntry(entry, _text(entry), member.start, member.end)
             for entry, member in zip(entries, places, strict=True)
         }
 
@@ -98,7 +98,7 @@ class FileStyle:
             gap = self.source[items[0].end : items[1].start]
         return lead + gap.join(self._entry_text(entry, items[-1]) for entry in entries) + tail
 
-    def _entry_text(self, entry: Entry, model: _Written) -> str:
+    def _entry_text(self, entry: Entry, model: _StoredEntry) -> str:
         before = self._items.get(entry["id"])
         if before is not None and before.text == _text(entry):
             return self.source[before.start : before.end]
@@ -180,12 +180,12 @@ def _after_space(text: str, at: int) -> int:
     return at
 
 
-def _gaps(text: str, members: Sequence[_Member]) -> _Gaps:
+def _gaps(text: str, members: Sequence[_Member]) -> _Separators:
     first = members[0]
     _, key_end = json.JSONDecoder().raw_decode(text, first.start)
     opening = text[1 : first.start]
     comma = text[first.end : members[1].start] if len(members) > 1 else "," + opening
-    return _Gaps(opening, text[key_end : first.value], comma, text[members[-1].end : -1])
+    return _Separators(opening, text[key_end : first.value], comma, text[members[-1].end : -1])
 
 
 def _keys_like(old: Iterable[str], entry: Entry) -> list[str]:
@@ -199,7 +199,7 @@ def _keys_like(old: Iterable[str], entry: Entry) -> list[str]:
     return keys
 
 
-def _value_text(value: Any, gaps: _Gaps) -> str:
+def _value_text(value: Any, gaps: _Separators) -> str:
     """Format a field's value like the enclosing object: on one line, or indented."""
     if isinstance(value, (list, tuple)):
         inner = gaps.deeper()
@@ -214,5 +214,5 @@ def _value_text(value: Any, gaps: _Gaps) -> str:
     return json.dumps(value, ensure_ascii=False)
 
 
-def _joined(start: str, items: list[str], end: str, gaps: _Gaps) -> str:
+def _joined(start: str, items: list[str], end: str, gaps: _Separators) -> str:
     return start + gaps.open + gaps.comma.join(items) + gaps.close + end if items else start + end

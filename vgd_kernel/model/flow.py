@@ -18,7 +18,7 @@ from typing import Any, Literal
 
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.canonical import canonical_entry
-from vgd_kernel.model.changing import changing
+from vgd_kernel.model.changing import document_lock
 from vgd_kernel.model.errors import FlowSyntaxError, UnknownNodeError
 from vgd_kernel.model.foreign import foreign_format
 
@@ -90,11 +90,11 @@ def check_entries(data: Any) -> list[Entry]:
         FlowSyntaxError: It is not a list of objects with unique string IDs and string types.
     """
     if not isinstance(data, list):
-        saw, action = foreign_format(data) or (
+        seen_type, action = foreign_format(data) or (
             f"a JSON {_json_name(data)}",
             "Flow files use Node-RED's export format: [{...}, {...}].",
         )
-        raise FlowSyntaxError(f"Got {saw}; expected an array of node objects. {action}")
+        raise FlowSyntaxError(f"Got {seen_type}; expected an array of node objects. {action}")
     if _are_plain(data):
         return data
     seen: set[str] = set()
@@ -246,7 +246,7 @@ class FlowDocument:
         ids = [f'"{id}"' for id in self._entries]
         return (", ".join(ids[:8]) or "none (the flow is empty)") + (", …" if len(ids) > 8 else "")
 
-    @changing
+    @document_lock
     def apply(self, change: Change) -> None:
         """Apply a change and notify the observers.
 
@@ -261,8 +261,8 @@ class FlowDocument:
             del self._entries[change.id]
         else:
             gone = change.before.keys() - change.after.keys()
-            kept = {key: v for key, v in self.entry(change.id).items() if key not in gone}
-            self._entries[change.id] = kept | copy.deepcopy(dict(change.after))
+            remaining = {key: v for key, v in self.entry(change.id).items() if key not in gone}
+            self._entries[change.id] = remaining | copy.deepcopy(dict(change.after))
         for observer in tuple(self._observers):
             observer(change)
 
@@ -284,7 +284,7 @@ class FlowDocument:
         """Add an entry, at the end by default."""
         self.apply(Change("add", str(entry.get("id", "")), {}, entry, index))
 
-    @changing
+    @document_lock
     def remove(self, id: str | NodeId) -> None:
         """Remove an entry and all references to it in wires, links, groups and catch scopes."""
         if isinstance(id, NodeId):
@@ -298,7 +298,7 @@ class FlowDocument:
                 self.update(other["id"], fields)
         self.apply(Change("remove", id, copy.deepcopy(dict(self.entry(id))), {}, index))
 
-    @changing
+    @document_lock
     def update(self, id: str, fields: Mapping[str, Any], *, remove: Iterable[str] = ()) -> None:
         """Set or remove fields of an entry. Does nothing if the entry would not change."""
         entry = self.entry(id)
@@ -309,7 +309,7 @@ class FlowDocument:
         before = {key: copy.deepcopy(entry[key]) for key in (*after, *gone) if key in entry}
         self.apply(Change("update", id, before, after))
 
-    @changing
+    @document_lock
     def replace(self, entries: Iterable[Mapping[str, Any]]) -> None:
         """Replace the entries using the fewest possible changes, preserving their order."""
         target = {entry["id"]: dict(entry) for entry in check_entries([dict(e) for e in entries])}
@@ -325,7 +325,7 @@ class FlowDocument:
     def _index(self, id: str) -> int:
         return list(self._entries).index(id)
 
-    @changing
+    @document_lock
     def wire(self, source: str, target: str, *, port: int = 0) -> None:
         """Connect an output port to a node's input. Does nothing if the wire exists.
 
@@ -340,7 +340,7 @@ class FlowDocument:
             wires[port].append(target)
         self.update(source, {"wires": wires})
 
-    @changing
+    @document_lock
     def unwire(self, source: str, target: str, *, port: int = 0) -> None:
         """Remove a wire. Does nothing if the wire does not exist."""
         wires = [list(targets) for targets in self.entry(source).get("wires") or []]

@@ -163,7 +163,7 @@ def absolute_file(
     return Path(locate(expanded or os.curdir)).absolute()
 
 
-def own_file(service: Callable[[Any], Any], name: str, access: Access = "read") -> Path:
+def default_file(service: Callable[[Any], Any], name: str, access: Access = "read") -> Path:
     """Return the absolute path of a node's default file, for when its form names none.
 
     It is in the flow's folder. If the sandbox has an output folder and does not allow that path, it

@@ -80,22 +80,22 @@ def hint(
             (``number``, ``text``, ``date``, ``boolean``). ``empty``: the meaning of no selection.
             ``writes``: the file is written, not read.
     """
-    found: dict[str, Any] = dict(more)
+    hints: dict[str, Any] = dict(more)
     if title:
-        found["title"] = title
+        hints["title"] = title
     if description is not None:
-        found["description"] = description
+        hints["description"] = description
     if labels:
-        found["labels"] = dict(labels)
+        hints["labels"] = dict(labels)
     if when:
-        found["when"] = {name: list(values) for name, values in when.items()}
+        hints["when"] = {name: list(values) for name, values in when.items()}
     if widget:
-        found["widget"] = widget
+        hints["widget"] = widget
     if section:
-        found["section"] = section
+        hints["section"] = section
     if half:
-        found["half"] = True
-    return found
+        hints["half"] = True
+    return hints
 
 
 def apply_form(
@@ -106,30 +106,30 @@ def apply_form(
     Raises:
         KeyError: The form names a field that the schema does not have.
     """
-    made: dict[str, Any] = copy.deepcopy(dict(schema))
+    result: dict[str, Any] = copy.deepcopy(dict(schema))
     order: list[str] = []
-    for path, given in form.items():
+    for path, hints in form.items():
         *lists, name = path.split(".")
-        owner = made
+        owner = result
         for step in lists:
             reference = owner["properties"][step]["items"]["$ref"]
-            owner = made["$defs"][reference.rpartition("/")[2]]
+            owner = result["$defs"][reference.rpartition("/")[2]]
         if not lists:
             order.append(name)
-        _write(owner["properties"], name, given)
-    properties = made.get("properties", {})
+        _write(owner["properties"], name, hints)
+    properties = result.get("properties", {})
     for name, paths in (browse or {}).items():
         _write(properties, name, {"browse": asdict(paths) | {"opens": list(paths.opens)}})
     first = [name for name in ("name", *order) if name in properties]
-    made["properties"] = {name: properties[name] for name in dict.fromkeys((*first, *properties))}
-    return made
+    result["properties"] = {name: properties[name] for name in dict.fromkeys((*first, *properties))}
+    return result
 
 
-def _write(properties: dict[str, Any], name: str, given: Hint) -> None:
+def _write(properties: dict[str, Any], name: str, hints: Hint) -> None:
     declared = properties[name]
     for key in ("title", "description"):
-        if key in given:
-            declared[key] = given[key]
-    rest = {key: value for key, value in given.items() if key not in ("title", "description")}
+        if key in hints:
+            declared[key] = hints[key]
+    rest = {key: value for key, value in hints.items() if key not in ("title", "description")}
     if rest:
         declared["x-vgd"] = {**declared.get("x-vgd", {}), **rest}

@@ -36,7 +36,7 @@ HIDDEN = "#: "
 STEP_Y = 190.0
 """The row spacing, which leaves room for a cell's output below its node."""
 
-MOST_CHARACTERS = 40
+MAX_NAME_CHARS = 40
 """The maximum length of a name taken from a heading or a comment."""
 
 _HEADING = re.compile(r"^#+ +(.+)$", re.MULTILINE)
@@ -111,8 +111,8 @@ def _units(cells: Iterable[Mapping[str, Any]]) -> tuple[list[dict[str, Any]], li
         if cell["cell_type"] == "code":
             code.append((cell, _clean(source, number), heading or _title(source, number)))
             heading = ""
-        elif found := _HEADING.search(source):
-            heading = found[1][:MOST_CHARACTERS]
+        elif match := _HEADING.search(source):
+            heading = match[1][:MAX_NAME_CHARS]
     tagged = any(_tag(cell) for cell, _, _ in code)
     environment: list[dict[str, Any]] = []
     units: list[_Unit] = []
@@ -131,7 +131,7 @@ def _units(cells: Iterable[Mapping[str, Any]]) -> tuple[list[dict[str, Any]], li
 def _title(source: str, number: int) -> str:
     """Return the first line of a cell where that is a comment, else its number."""
     first = source.strip().partition("\n")[0]
-    comment = first.lstrip("#% ")[:MOST_CHARACTERS] if first.startswith("#") else ""
+    comment = first.lstrip("#% ")[:MAX_NAME_CHARS] if first.startswith("#") else ""
     return comment or f"cell {number}"
 
 
@@ -218,22 +218,22 @@ def _resolve(units: Sequence[_Unit], number: int, owners: Mapping[str, int | Def
         s for s in sources.values() if not any(s in _before(units, o) for o in sources.values())
     }
     for name, source in sources.items():
-        _hand_on(units, number, name, source, near)
+        _route_variable(units, number, name, source, near)
 
 
 def _before(units: Sequence[_Unit], number: int) -> set[int]:
     """Return all direct and indirect upstream units of a unit."""
-    found: set[int] = set()
+    upstream: set[int] = set()
     waiting = [*units[number].takes.values()]
     while waiting:
         source = waiting.pop()
-        if source not in found:
-            found.add(source)
+        if source not in upstream:
+            upstream.add(source)
             waiting += units[source].takes.values()
-    return found
+    return upstream
 
 
-def _hand_on(
+def _route_variable(
     units: Sequence[_Unit], number: int, name: str, source: int, near: Iterable[int]
 ) -> None:
     """Route a variable to a unit through the nearest unit that has it or can forward it."""
@@ -241,7 +241,7 @@ def _hand_on(
     units[number].takes[name] = way
     units[way].gives.add(name)
     if way != source and name not in units[way].takes:
-        _hand_on(units, way, name, source, set(units[way].takes.values()))
+        _route_variable(units, way, name, source, set(units[way].takes.values()))
 
 
 def _entries(
@@ -291,7 +291,7 @@ def _code(unit: _Unit, units: Sequence[_Unit], everything: Iterable[str], *, joi
         lines.append(f'{name} = msg["payload"]{where}[{name!r}]')
     lines += [unit.needs[order].source for order in sorted(unit.needs)]
     drawing = next((m[1] for each in units for m in _PYPLOT.finditer(each.source)), "")
-    cells = "\n\n".join(_showing(cell, drawing) for cell in unit.cells)
+    cells = "\n\n".join(_with_display(cell, drawing) for cell in unit.cells)
     lines += [f"{BEGIN}{unit.name}", _STARS.sub(rf"{HIDDEN}\1", cells), END]
     values = ", ".join(f"{name!r}: {name}" for name in sorted(unit.gives))
     if not unit.gives:  # a final node outputs its variables, which may not all be set
@@ -302,7 +302,7 @@ def _code(unit: _Unit, units: Sequence[_Unit], everything: Iterable[str], *, joi
     return "\n".join([*lines, "return msg"])
 
 
-def _showing(cell: str, drawing: str) -> str:
+def _with_display(cell: str, drawing: str) -> str:
     """Return a cell's source with calls that display its last expression and its figure.
 
     ``drawing`` is the notebook's name for ``matplotlib.pyplot``, or empty if it has none.

@@ -123,8 +123,8 @@ class FunctionNode(Node):
         open_fields = () if whole else self.open_fields()
 
         def take(msg: Message) -> tuple[Any, dict[str, Any]]:
-            brought = msg.get(ARGUMENTS) or {}
-            arguments = {name: brought[name] for name in open_fields if name in brought}
+            passed = msg.get(ARGUMENTS) or {}
+            arguments = {name: passed[name] for name in open_fields if name in passed}
             return msg if whole else msg.get("payload"), arguments
 
         def call(msg: Message) -> Any:
@@ -195,12 +195,12 @@ class FunctionNode(Node):
         return _Work(None if importable else function, module, name, fields)
 
 
-Made = type[FunctionNode]
+NodeClass = type[FunctionNode]
 """The class that `function_node` creates."""
 
 
 @overload
-def function_node(function: Callable[..., Any], /) -> Made: ...
+def function_node(function: Callable[..., Any], /) -> NodeClass: ...
 @overload
 def function_node(
     *,
@@ -212,7 +212,7 @@ def function_node(
     outputs: int = ...,
     run_in: RunIn = ...,
     tags: Iterable[str] = ...,
-) -> Callable[[Callable[..., Any]], Made]: ...
+) -> Callable[[Callable[..., Any]], NodeClass]: ...
 def function_node(
     function: Callable[..., Any] | None = None,
     /,
@@ -225,7 +225,7 @@ def function_node(
     outputs: int = 1,
     run_in: RunIn = "loop",
     tags: Iterable[str] = (),
-) -> Made | Callable[[Callable[..., Any]], Made]:
+) -> NodeClass | Callable[[Callable[..., Any]], NodeClass]:
     """Turn a function into a node type. Use it as a decorator, with or without arguments.
 
     Args:
@@ -244,7 +244,7 @@ def function_node(
             be shown as a form, or if it can run only on the flow's event loop.
     """
 
-    def decorate(function: Callable[..., Any]) -> Made:
+    def decorate(function: Callable[..., Any]) -> NodeClass:
         spec = NodeSpec(
             type=type or function.__name__, category=category, color=color, icon=icon,
             label=label, outputs=outputs, run_in=run_in, tags=tuple(tags),
@@ -254,7 +254,7 @@ def function_node(
     return decorate if function is None else decorate(function)
 
 
-def _make(function: Callable[..., Any], spec: NodeSpec) -> Made:
+def _make(function: Callable[..., Any], spec: NodeSpec) -> NodeClass:
     parameters = list(read_signature(function).parameters.values())
     plain = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
     if not parameters or any(
@@ -276,30 +276,30 @@ def _make(function: Callable[..., Any], spec: NodeSpec) -> Made:
     wants_context = any(item.name == CONTEXT for item in others)
     form = dict.fromkeys(fields, hint())  # so that run_in comes last
     fields["run_in"] = _choice(function, spec, taken="run_in" in fields, bound=wants_context)
-    made = create_model(
+    cls = create_model(
         "".join(part.capitalize() for part in function.__name__.split("_")) or "Function",
         __base__=FunctionNode,
         __module__=function.__module__,
         __doc__=inspect.getdoc(function) or f"Calls the Python function `{function.__name__}`.",
         **fields,
     )
-    made.spec = _with_types(
+    cls.spec = _with_types(
         replace(spec, form=form), hints.get(first.name), hints.get("return"), first.name
     )
-    made.function = staticmethod(function)
-    made.whole = first.name == MESSAGE
-    made.wants_context = wants_context
-    return made
+    cls.function = staticmethod(function)
+    cls.whole = first.name == MESSAGE
+    cls.wants_context = wants_context
+    return cls
 
 
 def _annotations(function: Callable[..., Any]) -> dict[str, Any]:
     """Return the annotations, except those with names that only type checkers import."""
-    found: dict[str, Any] = {}
+    hints: dict[str, Any] = {}
     for name, written in annotations_of(function).items():
         one = SimpleNamespace(__annotations__={name: written})
         with suppress(NameError):
-            found |= typing.get_type_hints(one, globalns=function.__globals__)
-    return found
+            hints |= typing.get_type_hints(one, globalns=function.__globals__)
+    return hints
 
 
 def _with_types(spec: NodeSpec, taken: Any, returned: Any, first: str) -> NodeSpec:

@@ -28,7 +28,7 @@ from vgd_kernel.model.expand import SUBFLOW_PREFIX, bad_instance
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.limits import check_limits
-from vgd_kernel.model.misspelt import misspelt
+from vgd_kernel.model.misspelt import misspelled_fields
 from vgd_kernel.model.node import FindService, Node
 from vgd_kernel.model.packages import package_of
 from vgd_kernel.model.pins import check_pins
@@ -159,15 +159,15 @@ def refuse(problems: Iterable[Problem], *, strict: bool = False) -> None:
     Raises:
         FlowInvalidError: Carries all problems.
     """
-    found = tuple(problems)
-    if strict and any(problem.severity == "error" for problem in found):
-        raise FlowInvalidError(tuple(_not_started(problem) for problem in found))
+    listed = tuple(problems)
+    if strict and any(problem.severity == "error" for problem in listed):
+        raise FlowInvalidError(tuple(_not_started(problem) for problem in listed))
 
 
 def _not_started(problem: Problem) -> Problem:
     """Reword a problem to say that the flow was not started."""
-    said = problem.action.replace(REST_RUNS, "The flow was not started")
-    return replace(problem, action=said)
+    action = problem.action.replace(REST_RUNS, "The flow was not started")
+    return replace(problem, action=action)
 
 
 def _check_node(
@@ -180,15 +180,15 @@ def _check_node(
     if cls is None:
         yield unknown_type(entry, registry)
         return
-    yield from misspelt(cls, entry, entry["id"])
+    yield from misspelled_fields(cls, entry, entry["id"])
     config = cls.parse(entry)
     if service is not None:
         need_libraries(cls.spec, entry["id"])
     wrong = list(config.examine(service)) if service is not None else []
     if not wrong:
         configs[entry["id"]] = config
-    for found in wrong:
-        yield field_problem(entry["id"], entry["type"], *found)
+    for pair in wrong:
+        yield field_problem(entry["id"], entry["type"], *pair)
 
 
 def _check_wires(entry: Mapping[str, Any], document: FlowDocument) -> Iterator[Problem]:

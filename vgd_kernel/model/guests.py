@@ -23,7 +23,7 @@ from vgd_kernel.model.platform_context import PlatformContext
 
 
 @dataclass(frozen=True, slots=True)
-class Origin:
+class PackageOrigin:
     """The npm package and files that define a community node type.
 
     Attributes:
@@ -84,7 +84,7 @@ class Interest(IntEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Watching:
+class WatchState:
     """The events that a host must report.
 
     Attributes:
@@ -158,7 +158,7 @@ class RunView(Protocol):
             remove: Notifies the process that a scope of a store was removed.
         """
 
-    def watching(self) -> Watching:
+    def watching(self) -> WatchState:
         """Return what the host must report now."""
 
     def count(self, id: str, port: int, count: int, last: Message | None = None) -> None:
@@ -222,7 +222,7 @@ class Guest(NodeWithCredentials):
         needed_credentials: The credentials that its form requires.
     """
 
-    origin: ClassVar[Origin]
+    origin: ClassVar[PackageOrigin]
     needed_credentials: ClassVar[tuple[str, ...]] = ()
     defers_done: ClassVar[bool] = True
 

@@ -84,8 +84,8 @@ def message_in(piece: Any) -> Message | None:
     """Return the input message of a stored item, if it is a single message."""
     if not isinstance(piece, dict) or "places" in piece:  # a partial group of a join
         return None
-    found = piece if "_msgid" in piece else piece.get("came", piece.get("msg"))
-    return found if isinstance(found, dict) else None
+    msg = piece if "_msgid" in piece else piece.get("came", piece.get("msg"))
+    return msg if isinstance(msg, dict) else None
 
 
 def group_in(piece: Any) -> Message | None:

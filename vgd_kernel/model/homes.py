@@ -53,7 +53,7 @@ class _Place:
     labels: Mapping[str, str]
 
 
-class Homes:
+class PartitionMap:
     """The partitions of a flow, and the assignment of nodes to them.
 
     Attributes:
@@ -127,15 +127,17 @@ class Homes:
         replies = {entry["id"] for entry in nodes if has_role(entry, "reply")}
         chats = [entry["id"] for entry in nodes if has_role(entry, "conversation")]
         # A flow's only chat also gets the replies downstream of catch nodes.
-        calls += [(id, replies & self._behind(id) if len(chats) > 1 else replies) for id in chats]
+        calls += [
+            (id, replies & self._downstream(id) if len(chats) > 1 else replies) for id in chats
+        ]
         for entry in nodes:
             if entry["type"] == "link call" and entry.get("linkType") != "dynamic":
                 targets = (id for id in texts_of(entry.get("links")) if id in self._home)
-                calls += [(id, {entry["id"], *returns & self._behind(id)}) for id in targets]
+                calls += [(id, {entry["id"], *returns & self._downstream(id)}) for id in targets]
             elif has_role(entry, "calls tools"):
                 calls.insert(0, (entry["id"], self._home.keys() & texts_of(entry.get("tools"))))
             elif has_role(entry, "tool"):
-                calls.append((entry["id"], returns & self._behind(entry["id"])))
+                calls.append((entry["id"], returns & self._downstream(entry["id"])))
         together: dict[str, set[str]] = {}
         for target, others in calls:
             call = {target, *others}
@@ -153,14 +155,14 @@ class Homes:
                     steps = shape.edges.keys() & self._home.keys()
                     self._home.update(dict.fromkeys(steps, self._home[start]))
 
-    def _behind(self, start: str) -> set[str]:
+    def _downstream(self, start: str) -> set[str]:
         """Return a node and all nodes downstream of it."""
-        found, waiting = {start}, [start]
+        reached, waiting = {start}, [start]
         while waiting:
-            new = {target for _, target in self.steps[waiting.pop()]} - found
-            found |= new
+            new = {target for _, target in self.steps[waiting.pop()]} - reached
+            reached |= new
             waiting += new
-        return found
+        return reached
 
     def _pull_junctions(self, nodes: Iterable[Entry]) -> None:
         sources: dict[str, list[str]] = {e["id"]: [] for e in nodes if e["type"] == "junction"}
@@ -169,12 +171,12 @@ class Homes:
                 if target in sources:
                     sources[target].append(source)
         for junction in sources:
-            found, waiting = {junction}, [junction]
+            reached, waiting = {junction}, [junction]
             while waiting:
-                new = set(sources[waiting.pop()]) - found
-                found |= new
+                new = set(sources[waiting.pop()]) - reached
+                reached |= new
                 waiting += new & sources.keys()
-            homes = {self._home[id] for id in found - sources.keys()}
+            homes = {self._home[id] for id in reached - sources.keys()}
             if len(homes) == 1:
                 self._home[junction] = homes.pop()
 
@@ -184,14 +186,14 @@ class Homes:
         for entry in nodes:
             if entry["type"] not in LISTENERS:
                 beside.setdefault(entry.get("z"), []).append(entry)
-        heard = {}
+        partitions = {}
         for entry in nodes:
             if entry["type"] in LISTENERS:
                 around = beside.get(entry.get("z"), ())
-                heard[entry["id"]] = tuple(
-                    dict.fromkeys(self._home[e["id"]] for e in around if self._hears(entry, e))
+                partitions[entry["id"]] = tuple(
+                    dict.fromkeys(self._home[e["id"]] for e in around if self._in_scope(entry, e))
                 )
-        return heard
+        return partitions
 
     def _beside_connections(self, nodes: Iterable[Entry]) -> dict[str, tuple[str, ...]]:
         """Return, for each replying node, the partitions that accept its connections."""
@@ -206,7 +208,7 @@ class Homes:
             if is_answering(entry)
         }
 
-    def _hears(self, listener: Entry, entry: Entry) -> bool:
+    def _in_scope(self, listener: Entry, entry: Entry) -> bool:
         scope, group = listener.get("scope"), listener.get("g")
         if isinstance(scope, list):
             return entry["id"] in scope
@@ -231,12 +233,12 @@ class _Names:
     def __init__(self, document: FlowDocument) -> None:
         self._document = document
         self._readable = Counter(_readable(entry) for entry in document if "vgd" in entry)
-        self._given: dict[tuple[frozenset[tuple[str, str]], str], str] = {}
+        self._by_key: dict[tuple[frozenset[tuple[str, str]], str], str] = {}
         self.placements: dict[str, Placement] = {}
 
     def name(self, place: _Place) -> str:
         key = frozenset(place.placement.labels.items()), place.owner
-        if key not in self._given:
+        if key not in self._by_key:
             parts = [
                 f"{label}={value}"
                 for label, value in sorted(place.placement.labels.items())
@@ -246,14 +248,14 @@ class _Names:
                 readable = _readable(self._document.entry(place.owner))
                 unique = self._readable[readable] == 1 and readable != MAIN
                 parts.insert(0, readable if unique else f"{readable}-{place.owner}")
-            name = wanted = ",".join(parts) or MAIN
+            name = stem = ",".join(parts) or MAIN
             number = 1
             while name in self.placements:
                 number += 1
-                name = f"{wanted}-{number}"
-            self._given[key] = name
+                name = f"{stem}-{number}"
+            self._by_key[key] = name
             self.placements[name] = place.placement
-        return self._given[key]
+        return self._by_key[key]
 
 
 def is_node(entry: Entry) -> bool:

@@ -142,13 +142,13 @@ def installed_hooks() -> tuple[Callable[[HookRegistry], None], ...]:
     Raises:
         PlatformError: A package cannot be imported.
     """
-    found = []
+    functions = []
     for point in sorted(entry_points(group=GROUP)):
         try:
-            found.append(point.load())
+            functions.append(point.load())
         except (ImportError, AttributeError) as error:
             raise PlatformError(
                 f'Could not import the hooks "{point.value}": {error}. Install their dependencies '
                 "or uninstall the package."
             ) from error
-    return tuple(found)
+    return tuple(functions)

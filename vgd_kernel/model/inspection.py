@@ -27,7 +27,7 @@ _LEVELS = 3
 _GROUPED = 6
 """Longer lists are laid out in columns."""
 
-_MOST_COLUMNS = 12
+_MAX_COLUMNS = 12
 """Four for each of the levels."""
 
 _BYTES = 50
@@ -152,7 +152,7 @@ def _columns(items: list[str], indent: int, values: Sequence[Any]) -> list[str]:
     columns = min(
         math.floor(math.sqrt(2.5 * biased * count) / biased + 0.5),
         (LINE - indent) // longest,
-        _MOST_COLUMNS,
+        _MAX_COLUMNS,
     )
     if columns <= 1:
         return items

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Mapping, Sequence
 from typing import Protocol, runtime_checkable
 
-from vgd_kernel.model.confinement import Overstep, Policy
+from vgd_kernel.model.confinement import Policy, Violation
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import FlowLimits, JavaScript
 
@@ -21,7 +21,7 @@ class CompanionEndedError(FlowError):
     """The sidecar exited during a call. Its listener has been notified."""
 
 
-class CompanionListener(Protocol):
+class SidecarListener(Protocol):
     """Receives a sidecar's events between calls, on the event loop."""
 
     def on_effects(self, text: bytes) -> None:
@@ -34,7 +34,7 @@ class CompanionListener(Protocol):
         """Called when the process has exited. A call after the pause starts a new one."""
 
 
-class Companion(JavaScript, Protocol):
+class Sidecar(JavaScript, Protocol):
     """A Node.js process that replaces an isolate. It starts on the first call."""
 
     def load(self, modules: Sequence[str], *, timeout_s: float) -> None:
@@ -51,21 +51,21 @@ class Companion(JavaScript, Protocol):
         """Let the process finish its pending writes, then stop it."""
 
 
-class ConfinedCompanion(Companion, Protocol):
+class ConfinedSidecar(Sidecar, Protocol):
     """The process of one sandboxed function, which is killed if it violates its policy.
 
     Attributes:
         overstep: The reason for its last exit.
     """
 
-    overstep: Overstep
+    overstep: Violation
 
-    def end(self, reason: str, kind: Overstep) -> None:
+    def end(self, reason: str, kind: Violation) -> None:
         """Kill the process, and pass the reason to the listener."""
 
 
 @runtime_checkable
-class Companions(Protocol):
+class Sidecars(Protocol):
     """The service that creates sidecars. The function nodes of a run request it once."""
 
     def check(self, *, restricted: bool = True) -> None:
@@ -76,8 +76,8 @@ class Companions(Protocol):
         """
 
     def companion(
-        self, limits: FlowLimits, environment: Mapping[str, str], listener: CompanionListener
-    ) -> Companion:
+        self, limits: FlowLimits, environment: Mapping[str, str], listener: SidecarListener
+    ) -> Sidecar:
         """Return a new sidecar with these environment variables."""
 
     def confined(
@@ -85,10 +85,10 @@ class Companions(Protocol):
         policy: Policy,
         limits: FlowLimits,
         environment: Mapping[str, str],
-        listener: CompanionListener,
+        listener: SidecarListener,
         *,
         needs_nodejs: bool,
-    ) -> ConfinedCompanion:
+    ) -> ConfinedSidecar:
         """Return a new confined process: Node.js, or else one that holds an isolate.
 
         Raises:

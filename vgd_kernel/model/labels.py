@@ -40,10 +40,10 @@ class Label:
         """Return the text for a config, None when it does not apply."""
         if any(_at(raw, path) not in values for path, values in self.when.items()):
             return None
-        found = [_shown(_at(raw, path), sign) for sign, path, _ in _PLACE.findall(self.text)]
-        if not all(found):
+        texts = [_shown(_at(raw, path), sign) for sign, path, _ in _PLACE.findall(self.text)]
+        if not all(texts):
             return None
-        values = iter(found)
+        values = iter(texts)
 
         def put(place: re.Match[str]) -> str:
             return _cut(next(values), place[3])

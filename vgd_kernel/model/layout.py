@@ -81,7 +81,7 @@ def free_spot(
 def _columns(nodes: Mapping[str, Mapping[str, Any]]) -> dict[str, int]:
     """Return for each node how many wires it is away from the nearest node without an input."""
     targets = {id: [t for _, t in wires_of(entry) if t in nodes] for id, entry in nodes.items()}
-    wired = {target for found in targets.values() for target in found}
+    wired = {target for ids in targets.values() for target in ids}
     columns: dict[str, int] = {}
     for start in [id for id in nodes if id not in wired] + list(nodes):  # the rest is in loops
         reached = [start] if start not in columns else []

@@ -93,7 +93,7 @@ def _is_there(name: str) -> bool:
 
 
 @cache
-def load_beside(name: str) -> Thread:
+def import_in_background(name: str) -> Thread:
     """Start importing a library in a thread, once, and return the thread.
 
     Importing it on the first message would block all flows of the process, for seconds in the case

@@ -44,15 +44,15 @@ def queue_limit(entry: Mapping[str, Any], default: QueueLimit) -> QueueLimit:
         NodeConfigError: Names each field that is wrong.
     """
     own = entry.get("vgd")
-    wanted = own.get("queue") if isinstance(own, Mapping) else None
-    if wanted is None:
+    setting = own.get("queue") if isinstance(own, Mapping) else None
+    if setting is None:
         return default
-    raw = {**default.model_dump(), **wanted} if isinstance(wanted, Mapping) else wanted
+    raw = {**default.model_dump(), **setting} if isinstance(setting, Mapping) else setting
     try:
         return QueueLimit.model_validate(raw)
     except ValidationError as error:
-        found = error.errors(include_url=False)
-        raise NodeConfigError(tuple(_problem(entry, dict(item)) for item in found)) from None
+        errors = error.errors(include_url=False)
+        raise NodeConfigError(tuple(_problem(entry, dict(item)) for item in errors)) from None
 
 
 def check_limits(entries: Iterable[Mapping[str, Any]]) -> tuple[Problem, ...]:

@@ -19,7 +19,7 @@ from typing import Any
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
-from vgd_kernel.model.secrecy import SHOWN, conceal
+from vgd_kernel.model.secrecy import REDACTED, conceal
 
 UNCHANGED = "__PWRD__"
 """What Node-RED's editor sends in place of a password that it does not know."""
@@ -87,7 +87,7 @@ def is_typed_as_text(name: str, fields: Mapping[str, Any]) -> bool:
 def is_literal(value: Any) -> bool:
     """Tell whether the value of a credential is the secret itself, not a variable or a blank."""
     if isinstance(value, str):
-        return value not in ("", UNCHANGED, SHOWN) and not _VARIABLE.fullmatch(value)
+        return value not in ("", UNCHANGED, REDACTED) and not _VARIABLE.fullmatch(value)
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 

@@ -55,8 +55,8 @@ IMMUTABLE = frozenset({str, int, float, bool, bytes, complex, type(None), _Undef
 
 def as_given(msg: Message) -> Message:
     """Return a message as it was passed in, unwrapping the properties for an inject node."""
-    given = msg.get(GIVEN_KEY)
-    return msg if given is None else {**given, "_msgid": msg.get("_msgid")}
+    properties = msg.get(GIVEN_KEY)
+    return msg if properties is None else {**properties, "_msgid": msg.get("_msgid")}
 
 
 def clone(msg: Message) -> Message:

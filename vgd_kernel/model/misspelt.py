@@ -17,23 +17,23 @@ ALIKE = 0.8
 """The minimum similarity. `timout` matches `timeout`, but `output` not `outputs2`."""
 
 
-def misspelt(cls: type[Node], names: Iterable[str], node: str) -> Iterator[Problem]:
+def misspelled_fields(cls: type[Node], names: Iterable[str], node: str) -> Iterator[Problem]:
     """Yield a warning for each misspelled name among the fields of the node with this ID."""
     for name in names:
-        if meant := _meant(cls, name):
+        if suggestion := _closest_field(cls, name):
             yield Problem(
                 severity="warning",
                 node=node,
                 type=cls.spec.type,
                 field=name,
                 seen="This node type has no such field",
-                expected=f'"{meant}"',
+                expected=f'"{suggestion}"',
                 action="Correct the name. Until then, the field is ignored.",
             )
 
 
 @cache
-def _meant(cls: type[Node], name: str) -> str:
+def _closest_field(cls: type[Node], name: str) -> str:
     known = {field.alias or own for own, field in cls.model_fields.items()}
     if name in known or name in DOCUMENT_FIELDS:
         return ""

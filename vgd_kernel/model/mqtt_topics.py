@@ -21,10 +21,10 @@ def matcher(topic: str) -> Callable[[str], bool]:
     (True, True, True)
     """
     if topic == "#":
-        return lambda found: True
+        return lambda name: True
     shared = _SHARED.match(topic)
     text = re.escape(shared[1] if shared else topic).replace(r"\+", "[^/]+").replace(r"\#", "#")
     if text.endswith("/#"):
         text = text[:-2] + "(/.*)?"
     pattern = re.compile(text, re.DOTALL)
-    return lambda found: pattern.fullmatch(found) is not None
+    return lambda name: pattern.fullmatch(name) is not None

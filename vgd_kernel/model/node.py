@@ -167,7 +167,7 @@ class NodeSpec:
             connects only through a config node accesses nothing itself. A method
             ``oversteps(policy)`` takes precedence, and is the only option for a package's type.
         reaches_if: The name of a field or property. While it is false, the node accesses only its
-            own file (`folders.own_file`).
+            own file (`folders.default_file`).
         guarded: The built-in type checks every path and host with the `guard`, so the policy's
             paths and hosts apply instead of its type name. `Node.reach` reports the exceptions.
         shares: What nodes of a built-in type share in memory beyond what their entries show, which
@@ -288,8 +288,8 @@ class Node(BaseModel):
 
     @classmethod
     def _refused(cls, raw: Mapping[str, Any], error: ValidationError) -> NodeConfigError:
-        found = config_problems(cls.spec.type, cls.model_fields, raw, error)
-        return NodeConfigError(tuple(found))
+        problems = config_problems(cls.spec.type, cls.model_fields, raw, error)
+        return NodeConfigError(tuple(problems))
 
     @classmethod
     def load(cls, raw: Mapping[str, Any]) -> Self:

@@ -38,7 +38,7 @@ class NodePackages:
         """``packages`` are the package names, in palette order. Nothing is imported yet."""
         self.broken: dict[str, str] = {}
         self._packages = tuple(packages)
-        self._asked: dict[str, type[Node] | None] = {}
+        self._by_file: dict[str, type[Node] | None] = {}
 
     def get(self, type: str) -> type[Node] | None:
         """Return the class of a type, None when no package defines it."""
@@ -47,9 +47,9 @@ class NodePackages:
     def in_own_file(self, type: str) -> type[Node] | None:
         """Return the class of a type if its file is named after it; nothing else is imported."""
         try:
-            return self._asked[type]
+            return self._by_file[type]
         except KeyError:
-            cls = self._asked[type] = self._by_type(self._named_after(type)).get(type)
+            cls = self._by_file[type] = self._by_type(self._named_after(type)).get(type)
             return cls
 
     def has_failed(self, type: str) -> bool:
@@ -72,10 +72,10 @@ class NodePackages:
 
     @cached_property
     def _modules(self) -> tuple[str, ...]:
-        found: list[str] = []
+        names: list[str] = []
         for package in self._packages:
-            found += (package, *sorted(self._below(package)))
-        return tuple(name for name in found if not name.endswith(".__main__"))
+            names += (package, *sorted(self._below(package)))
+        return tuple(name for name in names if not name.endswith(".__main__"))
 
     def _below(self, package: str) -> Iterator[str]:
         """Yield the modules of a package, unless it sets ``HAS_NODES = False``."""
@@ -87,13 +87,13 @@ class NodePackages:
                 yield from self._below(each.name)
 
     def _by_type(self, modules: Iterable[str]) -> dict[str, type[Node]]:
-        found: dict[str, type[Node]] = {}
+        classes: dict[str, type[Node]] = {}
         for name in modules:
             module = self._import(name)
             for cls in node_classes(module) if module is not None else ():
-                if found.setdefault(cls.spec.type, cls) is not cls:
-                    self.broken[name] = str(defined_twice(found[cls.spec.type], cls))
-        return found
+                if classes.setdefault(cls.spec.type, cls) is not cls:
+                    self.broken[name] = str(defined_twice(classes[cls.spec.type], cls))
+        return classes
 
     def _import(self, name: str) -> ModuleType | None:
         try:

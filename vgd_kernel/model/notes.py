@@ -51,16 +51,16 @@ def note_of(entry: Mapping[str, Any], headline: str) -> Note:
     """Return a comment as it is drawn."""
     own = entry.get("vgd")
     note = own.get("note") if isinstance(own, Mapping) else None
-    given = note if isinstance(note, Mapping) else {}
+    style = note if isinstance(note, Mapping) else {}
     info = entry.get("info")
     text = _MARKS.sub(r"\1", info.strip()) if isinstance(info, str) else ""
     usual = _WITH_TEXT if text else (max(100.0, 2 * PADDING + 8 * len(headline)), 40.0)
     width, height = (
-        float(size) if isinstance(size := given.get(name), int | float) else other
+        float(size) if isinstance(size := style.get(name), int | float) else other
         for name, other in zip(("w", "h"), usual, strict=True)
     )
     room = max(8, int((width - 2 * PADDING) / _CHARACTER))
     lines = tuple(line for part in text.splitlines() for line in wrap(part, room) or [""])
     needed = 2.0 * PADDING + LINE * (len(lines) + 1)
-    color = COLORS.get(str(given.get("color")), COLORS["yellow"])
+    color = COLORS.get(str(style.get("color")), COLORS["yellow"])
     return Note(width, max(height, needed), color, lines)

@@ -12,13 +12,13 @@ from typing import Generic, TypeVar
 
 Held = TypeVar("Held")
 
-_LEFT: dict[int, list[object]] = {}
+_ORPHANS: dict[int, list[object]] = {}
 """Objects waiting to be freed, by native thread ID. A new thread would reuse ``ident``."""
 
-ctypes.pythonapi.Py_IncRef(ctypes.py_object(_LEFT))  # or the main thread would free it at exit
+ctypes.pythonapi.Py_IncRef(ctypes.py_object(_ORPHANS))  # or the main thread would free it at exit
 
 
-class OwnThread(Generic[Held]):
+class ThreadOwned(Generic[Held]):
     """Holds an object that only the thread that created it may free.
 
     The garbage collector can run in any thread. If another thread collects this wrapper, the object
@@ -30,8 +30,8 @@ class OwnThread(Generic[Held]):
     def __init__(self, held: Held) -> None:
         self.held = held
         self._thread = get_native_id()
-        _LEFT.pop(self._thread, None)
+        _ORPHANS.pop(self._thread, None)
 
     def __del__(self) -> None:
         if get_native_id() != self._thread:
-            _LEFT.setdefault(self._thread, []).append(self.held)
+            _ORPHANS.setdefault(self._thread, []).append(self.held)

@@ -20,7 +20,7 @@ from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.homes import (
     MAIN,
-    Homes,
+    PartitionMap,
     is_answering,
     is_node,
     texts_of,
@@ -97,7 +97,7 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
     if all(placement_of(entry) is None for entry in listed):
         return Cut((Partition(MAIN, _resolved(outermost, {}, MAIN), listed),), ())
     document = FlowDocument.adopt({entry["id"]: entry for entry in listed})
-    homes = Homes(document, outermost)
+    homes = PartitionMap(document, outermost)
     placements = homes.placements or {MAIN: outermost}
     if len(placements) == 1:
         (placement,) = placements.values()
@@ -106,8 +106,8 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
     partitions = []
     for index, (name, placement) in enumerate(placements.items()):
         nodes = {e["id"]: wires.of(e, name) for e in listed if name in homes.of(e["id"])}
-        kept = needed(document, nodes, everything=index == 0)
-        own = [nodes.get(entry["id"], entry) for entry in listed if entry["id"] in kept]
+        needed_ids = needed(document, nodes, everything=index == 0)
+        own = [nodes.get(entry["id"], entry) for entry in listed if entry["id"] in needed_ids]
         hidden = [
             {"id": crossing.id, "type": WIRE_OUT, "z": nodes[crossing.source].get("z", ""),
              "wires": []}
@@ -122,7 +122,7 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
     return Cut(tuple(partitions), tuple(_with_loops(wires.crossings)))
 
 
-def check_copies(entries: Iterable[Entry], replicas: int) -> None:
+def check_replicas(entries: Iterable[Entry], replicas: int) -> None:
     """Reject multiple replicas of a partition that has a chat.
 
     Raises:
@@ -189,7 +189,7 @@ class _Wires:
         crossings: The crossings so far, without ``looped``.
     """
 
-    def __init__(self, document: FlowDocument, homes: Homes) -> None:
+    def __init__(self, document: FlowDocument, homes: PartitionMap) -> None:
         self.crossings: list[Crossing] = []
         self._document = document
         self._homes = homes
@@ -220,9 +220,11 @@ class _Wires:
                     ends[target] = None
                     continue
                 id = f"{entry['id']}:{port}:{name}>{to}" + ("*" if to_all else "")
-                found = away.get(id) or Crossing(id, entry["id"], port, name, to, (), to_all=to_all)
-                if target not in found.targets:
-                    away[id] = replace(found, targets=(*found.targets, target))
+                crossing = away.get(id) or Crossing(
+                    id, entry["id"], port, name, to, (), to_all=to_all
+                )
+                if target not in crossing.targets:
+                    away[id] = replace(crossing, targets=(*crossing.targets, target))
                 ends[id] = None
         self.crossings += away.values()
         return list(ends)
@@ -240,7 +242,7 @@ def needed(document: FlowDocument, nodes: Mapping[str, Entry], *, everything: bo
     for entry in document:
         inner.setdefault(str(entry.get("z") or ""), []).append(entry["id"])
     named = {name for entry in document for name in _names(entry, document)} if everything else {}
-    kept = set(nodes)
+    ids = set(nodes)
     waiting = [
         *nodes,
         *(
@@ -252,16 +254,18 @@ def needed(document: FlowDocument, nodes: Mapping[str, Entry], *, everything: bo
     ]
     while waiting:
         id = waiting.pop()
-        kept.add(id)
+        ids.add(id)
         entry = document.entry(id)
-        found = {str(entry.get("z") or ""), str(entry.get("g") or "")}
-        found.update(name for name in _names(entry, document) if _is_config(document.entry(name)))
+        references = {str(entry.get("z") or ""), str(entry.get("g") or "")}
+        references.update(
+            name for name in _names(entry, document) if _is_config(document.entry(name))
+        )
         if entry["type"].startswith(SUBFLOW_PREFIX):
-            found.add(entry["type"].removeprefix(SUBFLOW_PREFIX))
+            references.add(entry["type"].removeprefix(SUBFLOW_PREFIX))
         if entry["type"] == "subflow":
-            found.update(inner.get(id, ()))
-        waiting += [name for name in found - kept if name in document]
-    return kept
+            references.update(inner.get(id, ()))
+        waiting += [name for name in references - ids if name in document]
+    return ids
 
 
 def _is_config(entry: Mapping[str, Any]) -> bool:
@@ -282,7 +286,7 @@ def _names(value: Any, document: FlowDocument) -> Iterator[str]:
             yield from _names(item, document)
 
 
-def _partition_of(id: str, document: FlowDocument, homes: Homes) -> str:
+def _partition_of(id: str, document: FlowDocument, homes: PartitionMap) -> str:
     """Return the partition of a node, group or tab, or an empty string if none of it runs."""
     if homes.of(id):
         return homes.of(id)[0]
@@ -294,12 +298,12 @@ def _partition_of(id: str, document: FlowDocument, homes: Homes) -> str:
 
 def _resolved(placement: Placement, near: Mapping[str, str], name: str) -> Placement:
     """Return a placement whose ``near`` and ``apart`` name other partitions, or none."""
-    found = {
+    updates = {
         field: "" if near.get(id, name) == name else near[id]
         for field, id in (("near", placement.near), ("apart", placement.apart))
         if id
     }
-    return placement.model_copy(update=found) if found else placement
+    return placement.model_copy(update=updates) if updates else placement
 
 
 def _with_loops(crossings: list[Crossing]) -> Iterator[Crossing]:
@@ -309,12 +313,12 @@ def _with_loops(crossings: list[Crossing]) -> Iterator[Crossing]:
         onward.setdefault(crossing.origin, set()).add(crossing.to)
     reached: dict[str, set[str]] = {}
     for start in onward:
-        found: set[str] = set()
+        visited: set[str] = set()
         waiting = [start]
         while waiting:
-            new = onward.get(waiting.pop(), set()) - found
-            found |= new
+            new = onward.get(waiting.pop(), set()) - visited
+            visited |= new
             waiting += new
-        reached[start] = found
+        reached[start] = visited
     for crossing in crossings:
         yield replace(crossing, looped=crossing.origin in reached.get(crossing.to, ()))

@@ -23,9 +23,9 @@ def part_of(document: FlowDocument, node: str, part: Part) -> FlowDocument:
     If the part ends at the node, its outputs are wired to a junction (`SINK`), so that its messages
     can be inspected.
     """
-    wanted = nodes_of(document, node, part)
+    enabled = nodes_of(document, node, part)
     entries = [
-        {**entry, "d": True} if "wires" in entry and entry["id"] not in wanted else entry
+        {**entry, "d": True} if "wires" in entry and entry["id"] not in enabled else entry
         for entry in document.entries()
     ]
     last = document.entry(node)
@@ -56,12 +56,12 @@ def nodes_of(document: FlowDocument, node: str, part: Part) -> set[str]:
 
 def starts_of(document: FlowDocument, nodes: Iterable[str]) -> list[str]:
     """Return the nodes whose buttons start a part: inject nodes and pinned nodes."""
-    found = []
+    starts = []
     for id in nodes:
         entry: Mapping[str, Any] = document.entry(id)
         if pins_of(entry) is not None or entry["type"] == "inject":
-            found.append(id)
-    return sorted(found)
+            starts.append(id)
+    return sorted(starts)
 
 
 def _onward(document: FlowDocument) -> dict[str, set[str]]:
@@ -75,12 +75,12 @@ def _onward(document: FlowDocument) -> dict[str, set[str]]:
 
 
 def _reached(steps: Mapping[str, set[str]], start: str, *, ends: Iterable[str]) -> set[str]:
-    found, waiting, last = {start}, [start], set(ends)
+    reached, waiting, last = {start}, [start], set(ends)
     while waiting:
         id = waiting.pop()
         if id in last:
             continue
-        new = steps.get(id, set()) - found
-        found |= new
+        new = steps.get(id, set()) - reached
+        reached |= new
         waiting += new
-    return found
+    return reached

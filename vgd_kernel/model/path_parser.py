@@ -17,7 +17,7 @@ ADVICE = 'expected a path such as payload.items[0]["a name"]. Fix the path.'
 
 _AFTER_DOT = re.compile(r"[a-zA-Z0-9$_]")
 _AFTER_BRACKET = re.compile(r"[\"'0-9]")
-_DIGITS = re.compile(r"[0-9]+\Z")
+_INDEX = re.compile(r"[0-9]+\Z")
 _NESTED = re.compile(r"msg[.\[]")
 
 
@@ -122,7 +122,7 @@ class _Parser:
             raise _unexpected(".", 0)
         if self.start != self.position:
             name = self.text[self.start : self.position]
-            self.keys.append(int(name) if _DIGITS.match(name) else name)
+            self.keys.append(int(name) if _INDEX.match(name) else name)
         self._require_following()
         if not _AFTER_DOT.match(self._following()):
             raise _unexpected(self._following(), self.position + 1)
@@ -162,7 +162,7 @@ class _Parser:
             raise _unexpected("]", self.position)
         if self.start != self.position:
             number = self.text[self.start : self.position]
-            if not _DIGITS.match(number):
+            if not _INDEX.match(number):
                 raise _array_expression(self.start)
             self.keys.append(int(number))
         self.start = self.position + 1

@@ -70,10 +70,10 @@ def _parsed(path: str | Path) -> Path:
 def read(value: Any, key: Any) -> Any:
     """Return ``value[key]`` by JavaScript's rules, or UNDEFINED."""
     if type(value) is dict or isinstance(value, Mapping):
-        found = value.get(key, UNDEFINED)
-        if found is UNDEFINED and type(value) is ObjectValue and type(key) is str:
+        item = value.get(key, UNDEFINED)
+        if item is UNDEFINED and type(value) is ObjectValue and type(key) is str:
             return value.inherited(key)
-        return value.get(str(key), UNDEFINED) if found is UNDEFINED and type(key) is int else found
+        return value.get(str(key), UNDEFINED) if item is UNDEFINED and type(key) is int else item
     if isinstance(value, (list, str, bytes, tuple, bytearray)):
         if key == "length":
             return len(code_units(value) if isinstance(value, str) else value)
@@ -97,14 +97,14 @@ def resolve(root: Any, key: Key) -> str | int:
     if not isinstance(key, Reference):
         return key
     try:
-        found = get(root, key.keys, strict=True)
+        value = get(root, key.keys, strict=True)
     except ThrownError:
-        found = UNDEFINED
-    if found is UNDEFINED:
+        value = UNDEFINED
+    if value is UNDEFINED:
         raise key.error()
-    if isinstance(found, (int, float)) and not isinstance(found, bool):
-        return int(found) if found == found // 1 else number_text(found)
-    return to_text(found)
+    if isinstance(value, (int, float)) and not isinstance(value, bool):
+        return int(value) if value == value // 1 else number_text(value)
+    return to_text(value)
 
 
 def get(obj: Any, path: str | Path, *, strict: bool = False) -> Any:

@@ -30,16 +30,16 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.schema_validator import Validator
 
-LASTING = "lasting:"
+DURABLE_PREFIX = "lasting:"
 """Keys of ``ctx.state`` with this prefix survive edits and redeployments, until the node goes."""
 
 QUESTION = "question"
 """The kind of chunk that notifies the followers of a message of a question about it."""
 
-MOST_OPEN = 10_000
+MAX_OPEN = 10_000
 """The limit of pending questions per node. A flow that asks more is out of control."""
 
-MOST_ANSWER_CHARS = 100_000
+MAX_ANSWER_CHARS = 100_000
 """The maximum length of an answer as JSON, which is stored with the state."""
 
 
@@ -123,14 +123,14 @@ class Question:
             raise FlowError(
                 f"The answer is not JSON serializable ({error}). Send a string."
             ) from None
-        if len(text) > MOST_ANSWER_CHARS:
+        if len(text) > MAX_ANSWER_CHARS:
             raise FlowError(
-                f"The answer has {len(text):,} characters; the limit is {MOST_ANSWER_CHARS:,}."
+                f"The answer has {len(text):,} characters; the limit is {MAX_ANSWER_CHARS:,}."
             )
         return json.loads(text)
 
 
-GoOn = Callable[[Question, Any], Awaitable[None]]
+AnswerHandler = Callable[[Question, Any], Awaitable[None]]
 """Handles the answer to a question and sends the result. Catch nodes get its exceptions."""
 
 

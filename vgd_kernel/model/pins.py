@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from vgd_kernel.model.checks.view import View, finding
+from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.expand import SUBFLOW_PREFIX
@@ -235,4 +235,4 @@ def check_pins(view: View) -> Iterator[Problem]:
         else:
             seen, expected = "This node's output is pinned", ""
             action = "Unpin it when you are done. Jobs and deployments ignore pinned data."
-        yield finding(entry, "vgd.pin", seen, expected, action, code="pinned")
+        yield make_problem(entry, "vgd.pin", seen, expected, action, code="pinned")

@@ -18,7 +18,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_valida
 from vgd_kernel.model.errors import NodeConfigError, Problem, wanted
 from vgd_kernel.model.flow import Entry
 
-MOST_REPLICAS = 1000
+MAX_REPLICAS = 1000
 """A higher number is probably a typo."""
 
 Amount = Annotated[float, Field(ge=0, allow_inf_nan=False)]
@@ -65,7 +65,7 @@ class Placement(BaseModel):
     resources: dict[str, Amount] = Field(default_factory=dict)
     near: str = ""
     apart: str = ""
-    replicas: int = Field(default=1, ge=1, le=MOST_REPLICAS)
+    replicas: int = Field(default=1, ge=1, le=MAX_REPLICAS)
     partition_key: str = ""
     bring_packages: bool = False
     when_alone: WhenAlone | None = None
@@ -79,12 +79,12 @@ class Placement(BaseModel):
 
     def around(self, inner: Placement) -> Placement:
         """Return the effective placement of ``inner`` when it is nested in this one."""
-        said = {key: getattr(inner, key) for key in inner.model_fields_set}
-        if self.each and said.get("each") is False:
-            return Placement(**{"bring_packages": self.bring_packages, **said})
-        said["labels"] = self.labels | inner.labels
-        said["resources"] = self.resources | inner.resources
-        return self.model_copy(update=said)
+        fields = {key: getattr(inner, key) for key in inner.model_fields_set}
+        if self.each and fields.get("each") is False:
+            return Placement(**{"bring_packages": self.bring_packages, **fields})
+        fields["labels"] = self.labels | inner.labels
+        fields["resources"] = self.resources | inner.resources
+        return self.model_copy(update=fields)
 
     @property
     def names_a_worker(self) -> bool:
@@ -104,14 +104,14 @@ def placement_of(entry: Mapping[str, Any]) -> Placement | None:
         NodeConfigError: Names each field that is wrong.
     """
     own = entry.get("vgd")
-    wanted = own.get("placement") if isinstance(own, Mapping) else None
-    if wanted is None:
+    setting = own.get("placement") if isinstance(own, Mapping) else None
+    if setting is None:
         return None
     try:
-        return Placement.model_validate(wanted)
+        return Placement.model_validate(setting)
     except ValidationError as error:
-        found = error.errors(include_url=False)
-        raise NodeConfigError(tuple(_wrong_field(entry, dict(item)) for item in found)) from None
+        errors = error.errors(include_url=False)
+        raise NodeConfigError(tuple(_wrong_field(entry, dict(item)) for item in errors)) from None
 
 
 def check_placements(entries: Iterable[Mapping[str, Any]]) -> tuple[Problem, ...]:

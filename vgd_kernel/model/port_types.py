@@ -32,7 +32,7 @@ Shape = Mapping[str, PortType]
 
 def resolve(shape: Shape, raw: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
     """Return a shape's types for a node's config, whose keys are as in the flow file."""
-    found = {}
+    resolved = {}
     for key, types in shape.items():
         name = key
         if key.startswith("="):
@@ -42,8 +42,8 @@ def resolve(shape: Shape, raw: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
         if isinstance(types, ByField):
             types = types.cases.get(str(raw.get(types.field)), ())
         if types:
-            found[name] = types
-    return found
+            resolved[name] = types
+    return resolved
 
 
 def describe_shape(shape: Shape) -> dict[str, Any]:

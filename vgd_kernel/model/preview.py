@@ -133,9 +133,9 @@ class _Preview:
         if isinstance(value, (bytes, bytearray, memoryview)):
             start = bytes(value[: FIRST_BYTES + _LONGEST_SECRET]).decode("latin-1")
             data = redact(start).encode("latin-1")[:FIRST_BYTES]
-            found = {MARK: "buffer", "size": len(value), "start": list(data)}
+            summary = {MARK: "buffer", "size": len(value), "start": list(data)}
             mime = picture_type(data)
-            return {**found, "mime": mime} if mime else found
+            return {**summary, "mime": mime} if mime else summary
         if isinstance(value, (datetime.datetime, datetime.date, datetime.time)):
             text = value.isoformat() if self.exact else str(to_jsonable(value))
             return {MARK: "date", "text": text}

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import Any
 
-from vgd_kernel.model.builder.calls import Call, Reference, call_of
+from vgd_kernel.model.builder.calls import Call, OutputRef, call_of
 from vgd_kernel.model.builder.names import methods, snake_case
 from vgd_kernel.model.builder.placing import first_tab, free_id, new_tab
 from vgd_kernel.model.builder.symbols import call_code, chain_code, is_keyword_argument, literal
@@ -151,7 +151,7 @@ class _Script:
         if method is None:
             return None
         ready = [
-            Reference(*output)
+            OutputRef(*output)
             for output in self._senders.get(id, ())
             if output[0] in self._built
             and self._pending[output][0] == id
@@ -177,7 +177,7 @@ class _Script:
     def lines(self, imported: Iterable[str]) -> list[str]:
         """Return the statements, with variables that hide none of the imported names."""
         wires = [
-            (Reference(*output), Reference(target))
+            (OutputRef(*output), OutputRef(target))
             for output, targets in self._pending.items()
             for target in targets
         ]
@@ -196,7 +196,7 @@ class _Script:
             *(f"{source!r} >> {target!r}" for source, target in wires),
         ]
 
-    def _chains(self, references: list[Reference]) -> list[list[_Step]]:
+    def _chains(self, references: list[OutputRef]) -> list[list[_Step]]:
         """Join each step to the one before it, if that is its source and has no other use."""
         uses = Counter(each.id for each in references)
         chains: list[list[_Step]] = []
@@ -213,7 +213,7 @@ class _Script:
 
 
 def _variables(
-    entries: Iterable[Entry], references: Iterable[Reference], imported: Iterable[str]
+    entries: Iterable[Entry], references: Iterable[OutputRef], imported: Iterable[str]
 ) -> dict[str, str]:
     """Return a variable for each entry that is referred to: its name, label or type."""
     taken, needed = {*_RESERVED, *imported}, {each.id for each in references}

@@ -68,7 +68,7 @@ def is_copied(entry: Entry) -> bool:
     return _shares(canonical_type(entry)) == "settings"
 
 
-def why_bound(entry: Entry, *, in_subflow: bool) -> str:
+def main_process_reason(entry: Entry, *, in_subflow: bool) -> str:
     """Return why an entry must run in the main process, or an empty string if it need not.
 
     The reason continues a sentence that starts with the node's name.

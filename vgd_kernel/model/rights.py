@@ -92,7 +92,7 @@ def granted(names: Iterable[str]) -> frozenset[str]:
     >>> granted(["audit:read", "gardener"])
     frozenset({'audit:read'})
     """
-    found: set[str] = set()
+    permissions: set[str] = set()
     for name in names:
-        found |= ROLES.get(name, frozenset({name} & PERMISSIONS.keys()))
-    return frozenset(found)
+        permissions |= ROLES.get(name, frozenset({name} & PERMISSIONS.keys()))
+    return frozenset(permissions)

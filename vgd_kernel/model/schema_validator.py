@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.model.address_grammar import load_addresses_later
 
-MOST_MISMATCHES = 3
+MAX_MISMATCHES = 3
 """The number of mismatches that one error message lists."""
 
 
@@ -29,7 +29,7 @@ class Validator:
 
     def mismatch(self, value: Any) -> str:
         """Return how a value differs from the schema; empty when it matches."""
-        errors = islice(self._validator.iter_errors(value), MOST_MISMATCHES)
+        errors = islice(self._validator.iter_errors(value), MAX_MISMATCHES)
         places = ((".".join(map(str, error.path)), error.message[:200]) for error in errors)
         return "; ".join(f"{path}: {text}" if path else text for path, text in places)
 

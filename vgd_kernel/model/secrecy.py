@@ -13,7 +13,7 @@ from base64 import b64encode
 from collections.abc import Iterator
 from urllib.parse import quote, quote_plus
 
-SHOWN = "[secret]"
+REDACTED = "[secret]"
 """The replacement for a secret."""
 
 SHORTEST = 8
@@ -22,7 +22,7 @@ SHORTEST = 8
 SHORTEST_LINE = 16
 """The same for one line of a multiline secret, because logs are written line by line."""
 
-MOST = 1000
+MAX_SECRETS = 1000
 """The number of secrets that are remembered. The oldest are dropped first."""
 
 _known: dict[str, None] = {}
@@ -38,10 +38,10 @@ def conceal(text: str) -> None:
     if len(text) < SHORTEST or text in _known:
         return
     _known[text] = None
-    while len(_known) > MOST:
+    while len(_known) > MAX_SECRETS:
         del _known[next(iter(_known))]
-    found = {form for known in _known for form in _written(known) if len(form) >= SHORTEST}
-    _forms[:] = sorted(found, key=len, reverse=True)
+    forms = {form for known in _known for form in _encoded_forms(known) if len(form) >= SHORTEST}
+    _forms[:] = sorted(forms, key=len, reverse=True)
 
 
 def redact(text: str) -> str:
@@ -49,11 +49,11 @@ def redact(text: str) -> str:
     if len(text) >= SHORTEST:
         for form in _forms:
             if form in text:
-                text = text.replace(form, SHOWN)
+                text = text.replace(form, REDACTED)
     return text
 
 
-def _written(secret: str) -> Iterator[str]:
+def _encoded_forms(secret: str) -> Iterator[str]:
     """Yield the forms of a secret: plain, escaped for JSON, URL-encoded and in Base64."""
     yield secret
     yield repr(secret)[1:-1]

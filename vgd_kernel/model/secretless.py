@@ -23,7 +23,7 @@ from vgd_kernel.model.literal_secrets import (
 )
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.secrecy import SHOWN, conceal, redact
+from vgd_kernel.model.secrecy import REDACTED, conceal, redact
 
 _CREDENTIALS = "credentials"
 
@@ -38,7 +38,7 @@ def secrets_of(entry: Mapping[str, Any]) -> dict[str, str]:
     return {
         str(key): str(value)
         for key, value in values.items()
-        if value not in (None, "", UNCHANGED, SHOWN) and not isinstance(value, bool)
+        if value not in (None, "", UNCHANGED, REDACTED) and not isinstance(value, bool)
     }
 
 
@@ -60,8 +60,8 @@ def without_secrets(fields: Mapping[str, Any], registry: Registry, *, type: str 
         if is_literal(row.get("value")):
             conceal(str(row["value"]))
     return {
-        key: value if key in DOCUMENT_FIELDS else _discreet(value)
-        for key, value in replace_literals(dict(fields), kind, lambda *_: SHOWN).items()
+        key: value if key in DOCUMENT_FIELDS else _redacted(value)
+        for key, value in replace_literals(dict(fields), kind, lambda *_: REDACTED).items()
         if (key != _CREDENTIALS and key not in secret) or _are_references(fields[key])
     }
 
@@ -78,14 +78,14 @@ def with_secrets(saved: Any, plain: Any, now: Any) -> Any:
     'mqtt://a:pw@new'
     """
     text = json.dumps(saved)
-    if SHOWN not in text:
+    if REDACTED not in text:
         return now if saved == plain else saved
-    parts = map(re.escape, json.dumps(plain).split(SHOWN))
+    parts = map(re.escape, json.dumps(plain).split(REDACTED))
     match = re.fullmatch("(.+?)".join(parts), json.dumps(now))
-    if match is None or len(match.groups()) != text.count(SHOWN):
+    if match is None or len(match.groups()) != text.count(REDACTED):
         return saved
     secrets = (match[at + 1] for at in _origins(json.dumps(plain), text))
-    return json.loads(re.sub(re.escape(SHOWN), lambda _: next(secrets), text))
+    return json.loads(re.sub(re.escape(REDACTED), lambda _: next(secrets), text))
 
 
 def _origins(before: str, after: str) -> list[int]:
@@ -105,7 +105,7 @@ def _places(text: str) -> Iterator[dict[str, list[str]]]:
     """Yield the words around each placeholder; an object in a list counts as a line."""
     for line in re.split(r"\\n|\}, \{", text):
         words = re.findall(r"\w+", line)
-        for part in line.split(SHOWN)[:-1]:
+        for part in line.split(REDACTED)[:-1]:
             start = re.findall(r"\w+", part)
             yield {"line": words, "start": start, "name": start[-1:], "order": []}
 
@@ -116,16 +116,16 @@ def _secret_rows(fields: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     return [row for row in rows if isinstance(row, Mapping) and row.get("type") == "cred"]
 
 
-def _discreet(value: Any) -> Any:
+def _redacted(value: Any) -> Any:
     if isinstance(value, str):
         return redact(value)
     if isinstance(value, list):
-        return [_discreet(item) for item in value]
+        return [_redacted(item) for item in value]
     if not isinstance(value, Mapping):
         return value
     secret = value.get("value") if value.get("type") == "cred" else None
     is_secret = secret and not _are_references(secret)
-    return {k: SHOWN if is_secret and k == "value" else _discreet(v) for k, v in value.items()}
+    return {k: REDACTED if is_secret and k == "value" else _redacted(v) for k, v in value.items()}
 
 
 def _are_references(value: Any) -> bool:

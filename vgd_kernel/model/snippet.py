@@ -46,12 +46,12 @@ def from_snippet(text: str) -> list[Entry]:
     try:
         data = base64.b64decode(packed + "=" * (-len(packed) % 4), altchars=b"-_", validate=True)
         unpacker = zlib.decompressobj(-zlib.MAX_WBITS)
-        found = unpacker.decompress(data, LARGEST_BYTES)
+        decoded = unpacker.decompress(data, LARGEST_BYTES)
     except (binascii.Error, zlib.error, ValueError) as error:
         raise _damaged(str(error)) from None
     if not unpacker.eof:
         raise _damaged("it is truncated or too large")
-    return FlowDocument.from_json(found.decode("utf-8", "replace")).entries()
+    return FlowDocument.from_json(decoded.decode("utf-8", "replace")).entries()
 
 
 def _damaged(why: str) -> FlowSyntaxError:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-MOST_UNSENT_BYTES = 16 * 1024 * 1024
+MAX_UNSENT_BYTES = 16 * 1024 * 1024
 """A client that lags further counts as disconnected. A model writes 1 KB per second."""
 
 
@@ -34,7 +34,7 @@ class StreamedBody:
         """Add a part; does nothing after the end."""
         if self.has_ended:
             return
-        if len(self._unsent) > MOST_UNSENT_BYTES:
+        if len(self._unsent) > MAX_UNSENT_BYTES:
             self.abandon()
             return
         self._unsent += part

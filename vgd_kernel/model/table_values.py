@@ -12,7 +12,7 @@ import math
 from typing import Any
 
 
-def own_value(value: Any, *, zone: datetime.tzinfo | None = datetime.UTC) -> Any:
+def native_value(value: Any, *, zone: datetime.tzinfo | None = datetime.UTC) -> Any:
     """Return a NumPy or pandas scalar as a Python value, and any other value unchanged.
 
     Args:
@@ -34,7 +34,7 @@ def own_value(value: Any, *, zone: datetime.tzinfo | None = datetime.UTC) -> Any
     return own
 
 
-def own_rows(value: Any) -> Any:
+def native_rows(value: Any) -> Any:
     """Return a DataFrame as a list of rows, and any other value unchanged.
 
     Rows are dicts with string keys. A named index becomes a column, and NaN becomes None.
@@ -45,20 +45,20 @@ def own_rows(value: Any) -> Any:
         value = value.reset_index()
     columns = [str(name) for name in value.columns]
     return [
-        dict(zip(columns, map(own_cell, row), strict=True))
+        dict(zip(columns, map(native_cell, row), strict=True))
         for row in value.itertuples(index=False, name=None)
     ]
 
 
-def own_list(value: Any) -> Any:
+def native_list(value: Any) -> Any:
     """Return a DataFrame as rows, a column or an array as a list, every other value as it is."""
-    rows = own_rows(value)
+    rows = native_rows(value)
     return value.tolist() if rows is value and hasattr(value, "tolist") else rows
 
 
-def own_cell(value: Any) -> Any:
+def native_cell(value: Any) -> Any:
     """Return the value of a cell; a missing number is None."""
-    own = own_value(value)
+    own = native_value(value)
     if isinstance(own, datetime.datetime) and own.tzinfo is None:
         return own.replace(tzinfo=datetime.UTC)
     return None if isinstance(own, float) and math.isnan(own) else own

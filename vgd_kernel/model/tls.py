@@ -5,7 +5,7 @@ from __future__ import annotations
 import ssl
 
 
-def as_usual(context: ssl.SSLContext) -> ssl.SSLContext:
+def relax_x509_checks(context: ssl.SSLContext) -> ssl.SSLContext:
     """Make a client context accept the CAs that Node.js and browsers do, and return it.
 
     Since Python 3.13, default contexts require every extension that RFC 5280 names, and a private

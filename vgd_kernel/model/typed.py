@@ -61,13 +61,13 @@ def path_text(path: paths.Path, msg: Message) -> str:
     """Return a parsed path as text without ``[msg.…]``, keys taken from the message."""
     parts: list[str] = []
     for key in path:
-        found = paths.resolve(msg, key)
+        step = paths.resolve(msg, key)
         if not parts:
-            parts.append(str(found))
-        elif isinstance(found, int):
-            parts.append(f"[{found}]")
+            parts.append(str(step))
+        elif isinstance(step, int):
+            parts.append(f"[{step}]")
         else:
-            parts.append(f"['{found}']" if '"' in found else f'["{found}"]')
+            parts.append(f"['{step}']" if '"' in step else f'["{step}"]')
     return "".join(parts)
 
 
@@ -118,8 +118,8 @@ def environment_text(value: str, ctx: Context) -> Any:
     """Return what the typed input ``env`` gives: ``NAME``, ``${NAME}`` or ``text ${NAME}``."""
 
     def look_up(name: str) -> Any:
-        found = ctx.env(name)
-        return "" if found is UNDEFINED else found
+        variable = ctx.env(name)
+        return "" if variable is UNDEFINED else variable
 
     whole = _ENV_WHOLE.match(value)
     if whole:
@@ -135,8 +135,8 @@ def _environment(value: str, ctx: Context) -> Evaluate:
     env = ctx.env
 
     def look_up(msg: Message) -> Any:
-        found = env(value)
-        return "" if found is UNDEFINED else found
+        variable = env(value)
+        return "" if variable is UNDEFINED else variable
 
     return look_up
 

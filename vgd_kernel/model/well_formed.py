@@ -20,7 +20,7 @@ def to_utf8(text: str) -> bytes:
     try:
         return text.encode()
     except UnicodeEncodeError:
-        return _mended_text(text).encode()
+        return _repaired_text(text).encode()
 
 
 def well_formed(value: Any) -> Any:
@@ -33,19 +33,19 @@ def well_formed(value: Any) -> Any:
         if not text.isascii():
             text.encode()
     except UnicodeEncodeError:
-        return _mended(value)
+        return _repaired(value)
     return value
 
 
-def _mended_text(text: str) -> str:
+def _repaired_text(text: str) -> str:
     return text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
 
 
-def _mended(value: Any) -> Any:
+def _repaired(value: Any) -> Any:
     if isinstance(value, str):
-        return _mended_text(value)
+        return _repaired_text(value)
     if isinstance(value, dict):
-        return {_mended(key): _mended(item) for key, item in value.items()}
+        return {_repaired(key): _repaired(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [_mended(item) for item in value]
+        return [_repaired(item) for item in value]
     return value

@@ -30,17 +30,17 @@ def links_of(document: FlowDocument) -> dict[str, set[str]]:
 
     A link counts when either end declares it, as in Node-RED.
     """
-    found: dict[str, set[str]] = {}
+    targets: dict[str, set[str]] = {}
     for entry in document:
         links = entry.get("links")
         for other in links if isinstance(links, list) else ():
             if entry["type"] == "link out" and entry.get("mode", "link") == "link":
-                found.setdefault(entry["id"], set()).add(str(other))
+                targets.setdefault(entry["id"], set()).add(str(other))
             elif entry["type"] == "link in" and other in document:
                 source = document.entry(str(other))
                 if source["type"] == "link out" and source.get("mode", "link") == "link":
-                    found.setdefault(source["id"], set()).add(entry["id"])
-    return found
+                    targets.setdefault(source["id"], set()).add(entry["id"])
+    return targets
 
 
 def returns(entry: Mapping[str, Any]) -> bool:

@@ -14,7 +14,7 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node
 
 
-class Witness(Protocol):
+class StreamObserver(Protocol):
     """Is notified when a node starts or finishes streaming its answer to one message.
 
     Unlike ``ctx.follow``, it also gets the node and its input and output messages, from which a
@@ -28,7 +28,7 @@ class Witness(Protocol):
         """The node has the complete answer, and is about to send this message."""
 
 
-class WitnessContext(Protocol):
+class ObserverContext(Protocol):
     """The members of every engine context that stream observers use."""
 
     def configs(self) -> Mapping[str, Node]:
@@ -40,10 +40,10 @@ class WitnessContext(Protocol):
     def offered(self, name: str) -> Mapping[str, Callable[..., Any]]:
         """Return the handlers of a query (see ``ctx.offer``), by node ID."""
 
-    def witness(self, msgid: str, witness: Witness) -> Callable[[], None]:
+    def observe_streams(self, msgid: str, observer: StreamObserver) -> Callable[[], None]:
         """Set the only observer of a message. Returns a function that removes it."""
 
 
-def witnessing(ctx: Context) -> WitnessContext:
+def observer_context(ctx: Context) -> ObserverContext:
     """Cast a context to `ObserverContext`."""
-    return cast("WitnessContext", ctx)
+    return cast("ObserverContext", ctx)

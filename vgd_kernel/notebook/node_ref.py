@@ -15,7 +15,7 @@ from vgd_kernel.model.builder.core_sugar import SUGAR
 from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
-from vgd_kernel.model.misspelt import misspelt
+from vgd_kernel.model.misspelt import misspelled_fields
 from vgd_kernel.model.python_syntax import parse_python
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.notebook import node_methods
@@ -221,7 +221,7 @@ def check_names(cls: type[Node], fields: Collection[str]) -> None:
     Raises:
         NodeConfigError: Names each.
     """
-    if wrong := tuple(misspelt(cls, fields, cls.spec.type)):
+    if wrong := tuple(misspelled_fields(cls, fields, cls.spec.type)):
         raise NodeConfigError(wrong)
     known = {*cls.model_fields, *(info.alias for info in cls.model_fields.values())}
     for name in fields if builtin_type(cls) in SUGAR else ():

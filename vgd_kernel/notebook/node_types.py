@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, overload
 
-from vgd_kernel.model.function_node import Made, function_node
+from vgd_kernel.model.function_node import NodeClass, function_node
 from vgd_kernel.model.registry import Registry, installed
 
 
 @overload
-def node(function: Callable[..., Any], /) -> Made: ...
+def node(function: Callable[..., Any], /) -> NodeClass: ...
 
 
 @overload
-def node(*, registry: Registry | None = None, **facts: Any) -> Callable[..., Made]: ...
+def node(*, registry: Registry | None = None, **facts: Any) -> Callable[..., NodeClass]: ...
 
 
 def node(
     function: Callable[..., Any] | None = None, /, *, registry: Registry | None = None, **facts: Any
-) -> Made | Callable[..., Made]:
+) -> NodeClass | Callable[..., NodeClass]:
     """Turn a function into a node type and add it to the palette, replacing any old version.
 
     The type exists only in this process. For flows that run elsewhere, use
@@ -35,7 +35,7 @@ def node(
         The node class, for use as in ``flow.add(scale(factor=3))``.
     """
 
-    def decorate(function: Callable[..., Any]) -> Made:
+    def decorate(function: Callable[..., Any]) -> NodeClass:
         made = function_node(**facts)(function)
         (registry if registry is not None else installed()).add(made, replace=True)
         return made

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from vgd_kernel.model.javascript_companion import Companions
+from vgd_kernel.model.javascript_companion import Sidecars
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.model.variables import Variables
 from vgd_kernel.services.javascript import MiniRacerFactory
@@ -15,7 +15,7 @@ def engines() -> dict[type, Any]:
     """Return the services; nothing starts before a node needs it."""
     return {
         JavaScriptFactory: MiniRacerFactory(),
-        Companions: Late(_companions),
+        Sidecars: Late(_companions),
         Variables: Late(_snapshots),
     }
 
@@ -26,7 +26,7 @@ def _snapshots() -> Variables:
     return Snapshots()
 
 
-def _companions() -> Companions:
+def _companions() -> Sidecars:
     from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions
     from vgd_kernel.settings import whole_environment
 

@@ -7,7 +7,7 @@ import pytest
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.routing.retries import Retries
 from vgd_kernel.features.agents.routing.statuses import status_failure
-from vgd_kernel.model.breaker import Breaker, Policy
+from vgd_kernel.model.breaker import Breaker, BreakerPolicy
 
 
 def pauses(retries, error, *, is_repeatable=False, chance=1.0):
@@ -18,7 +18,7 @@ def pauses(retries, error, *, is_repeatable=False, chance=1.0):
 
 
 def test_pauses_double_up_to_a_minute_and_are_drawn_from_their_upper_half():
-    error, policy = CallFailedError("", "", "unsent"), Policy(attempts=5, backoff_s=10)
+    error, policy = CallFailedError("", "", "unsent"), BreakerPolicy(attempts=5, backoff_s=10)
     assert pauses(Retries(policy), error) == [10, 20, 40, 60]
     assert pauses(Retries(policy), error, chance=0) == [5, 10, 20, 30]
 
@@ -36,7 +36,10 @@ def test_pauses_double_up_to_a_minute_and_are_drawn_from_their_upper_half():
 def test_what_may_have_been_done_is_repeated_only_when_harmless(
     outcome, is_repeatable, repeats_all, count
 ):
-    retries, error = Retries(Policy(repeats_all=repeats_all)), CallFailedError("", "", outcome)
+    retries, error = (
+        Retries(BreakerPolicy(repeats_all=repeats_all)),
+        CallFailedError("", "", outcome),
+    )
     assert len(pauses(retries, error, is_repeatable=is_repeatable)) == count
 
 
@@ -45,11 +48,15 @@ def test_what_may_have_been_done_is_repeated_only_when_harmless(
     [("7", [7, 7]), ("3600", []), ("soon", [0.5, 1]), ("Fri, 31 Dec 2100 23:59:59 GMT", [])],
 )
 def test_retry_after_is_kept_to_and_a_long_one_ends_the_call(header, expected):
-    assert pauses(Retries(Policy()), status_failure(429, {"retry-after": header})) == expected
+    assert (
+        pauses(Retries(BreakerPolicy()), status_failure(429, {"retry-after": header})) == expected
+    )
 
 
 def test_refused_credentials_are_renewed_once():
-    assert pauses(Retries(Policy(attempts=1), can_renew=True), status_failure(401, {})) == [0]
+    assert pauses(Retries(BreakerPolicy(attempts=1), can_renew=True), status_failure(401, {})) == [
+        0
+    ]
 
 
 def fail(breaker, now_s):
@@ -57,7 +64,7 @@ def fail(breaker, now_s):
 
 
 def test_the_circuit_opens_after_failures_in_a_row_and_lets_one_probe_through():
-    breaker = Breaker(Policy(trips_after=2, open_s=30))
+    breaker = Breaker(BreakerPolicy(trips_after=2, open_s=30))
     fail(breaker, 0)
     breaker.settle(breaker.admit(1), 1, is_alive=True)
     fail(breaker, 2)
@@ -74,7 +81,7 @@ def test_the_circuit_opens_after_failures_in_a_row_and_lets_one_probe_through():
 
 
 def test_a_circuit_can_be_told_never_to_open():
-    breaker = Breaker(Policy(trips_after=0))
+    breaker = Breaker(BreakerPolicy(trips_after=0))
     for now_s in range(100):
         fail(breaker, now_s)
     assert breaker.admit(100) == "closed"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from model_flows import ModelFlow
 
-from vgd_kernel.model.homes import Homes
+from vgd_kernel.model.homes import PartitionMap
 from vgd_kernel.model.placement import Placement
 
 URL = "http://model.invalid/v1"  # checks connect to nothing
@@ -37,5 +37,5 @@ def test_a_tool_and_its_return_stand_with_the_agent_wherever_its_work_is_placed(
     flow.add_tool("json", id="far")
     for id in ("far", "json", "link-out"):
         flow.update(id, {"vgd": {"placement": {"labels": {"site": "hall"}}}})
-    homes = Homes(flow, Placement())
+    homes = PartitionMap(flow, Placement())
     assert homes.of("far") == homes.of("link-out") == homes.of("node") != homes.of("json")

@@ -15,7 +15,7 @@ import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.javascript_companion import Companions
+from vgd_kernel.model.javascript_companion import Sidecars
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions
@@ -67,7 +67,7 @@ async def running(
     *entries: dict[str, Any], folder: Path = ROOT, files: bool = True, **settings: Any
 ) -> AsyncIterator[Flow]:
     limits = FlowLimits(module_folder=str(folder), code_files=files)
-    services = engines() | {FlowLimits: limits, Companions: FunctionCompanions(**settings)}
+    services = engines() | {FlowLimits: limits, Sidecars: FunctionCompanions(**settings)}
     options = RunOptions(services=services, environment={"API_KEY": "secret"})
     flow = Flow(await start(document(*entries), installed(), options))
     flow.run.tap("out", lambda msg: flow.payloads.append(msg["payload"]))
@@ -256,6 +256,6 @@ async def test_without_node_js_the_node_says_how_to_get_it_and_the_others_run() 
         assert await flow.send("g", 1) == [1]
         assert "Node.js 22.9 or newer is required" in str(flow.run.problems[0])
         assert flow.run.problems[0].action == "Correct or unset VGD_NODE."
-    services = engines() | {Companions: FunctionCompanions(node="no-such-node")}
+    services = engines() | {Sidecars: FunctionCompanions(node="no-such-node")}
     [(place, error)] = Function.parse(entry).examine(services.__getitem__)
     assert (place, "Node.js 22.9" in str(error)) == ("libs", True)

@@ -12,7 +12,7 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.javascript_companion import FALLBACK_MODULES, Companions
+from vgd_kernel.model.javascript_companion import FALLBACK_MODULES, Sidecars
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions
@@ -37,7 +37,7 @@ async def play(
         {"id": "out", "type": "debug", "wires": []},
         *([{"id": "box", "type": "sandbox", "scope": "flow"}] if confined else []),
     ]
-    services = {Companions: FunctionCompanions(node), FlowLimits: FlowLimits(code_files=files)}
+    services = {Sidecars: FunctionCompanions(node), FlowLimits: FlowLimits(code_files=files)}
     run = await start(FlowDocument(entries), installed(), RunOptions(services=engines() | services))
     try:
         if run.problems:
@@ -111,7 +111,7 @@ async def test_under_a_sandbox_slow_cryptography_is_ended_with_its_process():
         {"id": "out", "type": "debug", "wires": []},
         {"id": "box", "type": "sandbox", "scope": "flow", "cpu_s": 0.5},
     ]
-    services = engines() | {Companions: FunctionCompanions(MISSING)}
+    services = engines() | {Sidecars: FunctionCompanions(MISSING)}
     run = await start(FlowDocument(entries), installed(), RunOptions(services=services))
     errors: list[str] = []
     run.tap("out", lambda msg: errors.append(msg["error"]["message"]))

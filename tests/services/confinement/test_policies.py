@@ -10,7 +10,7 @@ from vgd_kernel import Flow
 from vgd_kernel.features.ai.nodes._signatures import declared, signature_of
 from vgd_kernel.model import installed
 from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.confinement_rules import ALWAYS, WITH_FIELD, overstep_of
+from vgd_kernel.model.confinement_rules import ALWAYS, WITH_FIELD, violation_of
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.type_names import builtin_type
 from vgd_kernel.nodes.function.python import Python
@@ -64,15 +64,15 @@ def test_every_builtin_type_declares_what_it_reaches() -> None:
 
 
 def test_a_builtin_type_that_declares_nothing_is_refused(monkeypatch) -> None:
-    assert not overstep_of(Python(), Policy(confined=True))
+    assert not violation_of(Python(), Policy(confined=True))
     monkeypatch.setattr(Python, "spec", replace(Python.spec, reaches=""))
-    assert overstep_of(Python(), Policy(confined=True)) == "does not declare what it accesses"
+    assert violation_of(Python(), Policy(confined=True)) == "does not declare what it accesses"
 
 
 def test_a_package_does_not_inherit_the_declaration_of_a_builtin_type() -> None:
     class Derived(Python): ...
 
-    assert "whose code is not sandboxed" in overstep_of(Derived(), Policy(confined=True))
+    assert "whose code is not sandboxed" in violation_of(Derived(), Policy(confined=True))
 
 
 def test_the_parameters_of_a_confined_tool_are_read_without_running_its_code(tmp_path) -> None:

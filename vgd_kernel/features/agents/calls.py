@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
 from vgd_kernel.features.agents.addresses import Address
-from vgd_kernel.model.breaker import Policy
+from vgd_kernel.model.breaker import BreakerPolicy
 from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.secrecy import redact
@@ -83,7 +83,7 @@ class Target:
 
     address: Address
     login: Login = Login()
-    policy: Policy = field(default_factory=Policy)
+    policy: BreakerPolicy = field(default_factory=BreakerPolicy)
     tls: Callable[[], Any] | None = None
     options: Mapping[str, Any] = field(default_factory=dict, repr=False)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from vgd_kernel.features.ai.graph_model import is_drawn, side_entrances
-from vgd_kernel.model.checks.view import Entry, View, finding
+from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.expand import expand
 
@@ -20,7 +20,7 @@ def check(view: View) -> Iterator[Problem]:
         if entry.get("provider") in NEED_KEY and not _has_key(entry):
             action = "Enter it in the node's form, where it is stored as a secret."
             seen = f"No API key is set for {entry['provider']}"
-            yield finding(entry, "", seen, "", action, code="secret")
+            yield make_problem(entry, "", seen, "", action, code="secret")
 
 
 def check_graphs(view: View) -> Iterable[Problem]:

@@ -17,7 +17,7 @@ from vgd_kernel.model.literal_secrets import (
     looks_secret,
 )
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.secrecy import SHOWN, redact
+from vgd_kernel.model.secrecy import REDACTED, redact
 from vgd_kernel.model.secretless import without_secrets
 
 PRIVATE_FIELDS = frozenset({"credentials", "snapshot", "vgd"})
@@ -52,7 +52,7 @@ class Privacy:
         """Return a text without secrets."""
         for secret in sorted({*self._secrets, *secrets_in_text(text)}, key=len, reverse=True):
             if len(secret) >= SHORTEST:
-                text = text.replace(secret, SHOWN)
+                text = text.replace(secret, REDACTED)
         return redact(text)
 
     def entry(self, entry: Mapping[str, Any]) -> Entry:
@@ -73,7 +73,7 @@ class Privacy:
         """Return the beginning of a value as JSON data, without what is named like a secret."""
         if isinstance(value, Mapping) and depth:
             return {
-                self.text(str(key)): SHOWN
+                self.text(str(key)): REDACTED
                 if is_secret_name(str(key)) or "cookie" in str(key).lower()
                 else self.sample(value[key], depth - 1)
                 for key in list(value)[:_SAMPLE_KEYS]

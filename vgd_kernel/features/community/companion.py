@@ -32,7 +32,7 @@ from vgd_kernel.features.community.web_routes import early_claims
 from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.model.folders import NO_FOLDER
-from vgd_kernel.model.guests import EndsWhenIdle, Guest, RunView, Watching
+from vgd_kernel.model.guests import EndsWhenIdle, Guest, RunView, WatchState
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.module_rules import module_rules
 from vgd_kernel.model.network import HttpServer
@@ -75,7 +75,7 @@ class Companion:
         self._deployed = asyncio.Event()
         self._deployment = 0
         self._is_leaving = self._is_closed = self._is_watch_due = False
-        self._watching: Watching | None = None
+        self._watching: WatchState | None = None
         self._idle_answers: deque[asyncio.Future[bool]] = deque()
 
     # what the engine calls

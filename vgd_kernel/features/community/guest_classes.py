@@ -16,7 +16,7 @@ from pydantic import ConfigDict, Field, create_model
 from vgd_kernel.features.community.forms import OwnForm
 from vgd_kernel.features.community.help_text import markdown
 from vgd_kernel.features.community.packages import Package
-from vgd_kernel.model.guests import Guest, Origin
+from vgd_kernel.model.guests import Guest, PackageOrigin
 from vgd_kernel.model.labels import Label
 from vgd_kernel.model.node import FindService, NodeSpec, OutputsFrom
 from vgd_kernel.services.nodejs.executable import NoNodeJsError
@@ -131,12 +131,12 @@ def _color(css: str) -> str:
     return PLAIN_COLOR
 
 
-def _origin(facts: Mapping[str, Any], package: Package) -> Origin:
+def _origin(facts: Mapping[str, Any], package: Package) -> PackageOrigin:
     icon, html = facts["icon"], Path(facts["html"])
     file = html.parent / "icons" / (Path(icon).name or "none")
     url = _data_url(file.with_suffix(".svg")) or _data_url(file)  # Node-RED prefers SVG, too
     folder = str(package.folder)
-    return Origin(package.name, package.version, folder, facts["set"], str(html), icon, url)
+    return PackageOrigin(package.name, package.version, folder, facts["set"], str(html), icon, url)
 
 
 def _data_url(file: Path) -> str:

@@ -19,10 +19,10 @@ from vgd_kernel.features.deployments.canary import is_canary_partition
 from vgd_kernel.features.deployments.planner import Requirements
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.homes import MAIN
-from vgd_kernel.model.placement import MOST_REPLICAS, Placement
+from vgd_kernel.model.placement import MAX_REPLICAS, Placement
 from vgd_kernel.services.cluster.card import WorkerCard
 
-FIRST_DEVICE = MOST_REPLICAS + 1
+FIRST_DEVICE = MAX_REPLICAS + 1
 
 Phase = Literal[
     "stopped", "settling", "waiting", "missing", "starting", "running", "updating", "failed"

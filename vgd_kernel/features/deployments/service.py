@@ -60,7 +60,7 @@ from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.expand import environment_pairs
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.placement import MOST_REPLICAS, Placement
+from vgd_kernel.model.placement import MAX_REPLICAS, Placement
 from vgd_kernel.model.python_environment import declarations
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
@@ -588,10 +588,10 @@ class Deployments:
         spec = self._catalogue.get(name)
         self.rollouts.refuse_during(name)
         names = [part.name for part in spec.parts]
-        if partition not in names or not 1 <= replicas <= MOST_REPLICAS:
+        if partition not in names or not 1 <= replicas <= MAX_REPLICAS:
             raise FlowError(
                 f'Cannot scale partition "{partition}" to {replicas} replicas. Specify 1 to '
-                f"{MOST_REPLICAS} replicas of {' or '.join(names)}. To run none, stop the "
+                f"{MAX_REPLICAS} replicas of {' or '.join(names)}. To run none, stop the "
                 "deployment."
             )
         if spec.parts[names.index(partition)].placement.each:

@@ -15,7 +15,7 @@ from vgd_kernel.features.edge.cache import DiskCache
 from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.placement import MOST_REPLICAS
+from vgd_kernel.model.placement import MAX_REPLICAS
 from vgd_kernel.services.parcels import PORTABLE, Packer, Unpacker, join
 
 MOST_BYTES = 64 << 20
@@ -52,7 +52,7 @@ class LocalFiles:
         if "/" in run or not (folder / ONE_REPLICA).exists():
             return
         stored = {path.name.removesuffix(".log") for path in folder.iterdir()}
-        for replica in (name, *(f"{name}#{n}" for n in range(1, MOST_REPLICAS))):
+        for replica in (name, *(f"{name}#{n}" for n in range(1, MAX_REPLICAS))):
             if replica != run and (path := self._path("outbox", replica, node, "")).name in stored:
                 yield path
 

@@ -22,7 +22,7 @@ from vgd_kernel.features.healing.readings import (
     WorkerReading,
 )
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.placement import MOST_REPLICAS
+from vgd_kernel.model.placement import MAX_REPLICAS
 
 PAUSE_S = 120
 """Sources resume automatically after this time, so a stopped server leaves none paused."""
@@ -70,7 +70,7 @@ def move_copy(copy: ReplicaReading, seen: Observation, *, only_at_ease: bool = T
 
 def scale(copy: ReplicaReading, seen: Observation) -> Step | None:
     """Add a replica. Each has its own sources and contexts, so it is safe only with several."""
-    if copy.device or copy.replicas >= MOST_REPLICAS:
+    if copy.device or copy.replicas >= MAX_REPLICAS:
         return None
     partition, count = partition_of(copy.id), copy.replicas
     return Step(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from vgd_kernel.model.checks.view import View, finding
+from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.history import history_setting, read_limits
 
@@ -17,4 +17,6 @@ def check(view: View) -> Iterator[Problem]:
                 read_limits(setting)
             except FlowError as error:
                 seen, action = "no run history is kept", str(error)
-                yield finding(entry, "vgd.history", seen, "a valid setting", action, code="config")
+                yield make_problem(
+                    entry, "vgd.history", seen, "a valid setting", action, code="config"
+                )

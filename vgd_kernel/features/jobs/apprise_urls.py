@@ -13,7 +13,7 @@ from urllib.parse import parse_qsl, unquote
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.guard import host_of
 from vgd_kernel.model.libraries import import_failure
-from vgd_kernel.model.secrecy import SHOWN, conceal
+from vgd_kernel.model.secrecy import REDACTED, conceal
 
 TIMEOUT_S = 120.0
 
@@ -153,5 +153,5 @@ class Destination:
     def _without_tokens(self, text: str) -> str:
         parts = re.findall(r"[^/:@?&=#]{4,}", self._url.partition("://")[2])
         for part in sorted({*parts, *map(unquote, parts)}, key=len, reverse=True):
-            text = re.sub(rf"(?<!\w){re.escape(part)}(?!\w)", SHOWN, text)
+            text = re.sub(rf"(?<!\w){re.escape(part)}(?!\w)", REDACTED, text)
         return text

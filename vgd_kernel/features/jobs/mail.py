@@ -20,7 +20,7 @@ from pydantic import Base64Bytes, BaseModel, Field
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import FlowError, PeerError, PlatformError
 from vgd_kernel.model.hosts import is_loopback
-from vgd_kernel.model.tls import as_usual
+from vgd_kernel.model.tls import relax_x509_checks
 
 TIMEOUT_S = 20.0
 """Timeout for the mail server."""
@@ -197,7 +197,7 @@ class SmtpServer:
     def send(self, mail: Mail) -> list[Rejection]:
         """Send an email; see `send_by_smtp`."""
         recipients = list(mail.recipients())
-        context = as_usual(ssl.create_default_context())
+        context = relax_x509_checks(ssl.create_default_context())
         try:
             message = _message(self.sender, mail)
             with (

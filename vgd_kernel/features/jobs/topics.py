@@ -31,7 +31,7 @@ from vgd_kernel.model.mqtt import (
     MqttSubscription,
 )
 from vgd_kernel.model.mqtt_topics import matcher
-from vgd_kernel.model.tls import as_usual
+from vgd_kernel.model.tls import relax_x509_checks
 from vgd_kernel.services.store import Store
 
 logger = logging.getLogger(__name__)
@@ -180,7 +180,7 @@ def broker_options(broker: SecretStr, identity: str) -> MqttOptions:
         user=unquote(url.username or ""),
         password=unquote(url.password or ""),
         clean=False,
-        tls=as_usual(ssl.create_default_context()) if secure else None,
+        tls=relax_x509_checks(ssl.create_default_context()) if secure else None,
     )
 
 

@@ -43,7 +43,7 @@ from vgd_kernel.model.literal_secrets import references_in, replace_literals
 from vgd_kernel.model.mqtt_topics import can_subscribe
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
-from vgd_kernel.model.secrecy import SHOWN
+from vgd_kernel.model.secrecy import REDACTED
 from vgd_kernel.services.secrets import SecretStore
 
 _KINDS = "an object whose kind is cron, interval, once, file, job, topic or none"
@@ -301,7 +301,7 @@ class JobValidator:
             ]
             for row in parameters:  # a default may be a password, or a URL with one
                 default = {"variables": {row["name"]: row["default"]}}
-                hidden = replace_literals(default, None, lambda *_: SHOWN)
+                hidden = replace_literals(default, None, lambda *_: REDACTED)
                 row["default"] = hidden["variables"][row["name"]]
         return {"target": target, "kind": kind, "parameters": parameters}
 

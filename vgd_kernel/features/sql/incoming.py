@@ -12,7 +12,7 @@ from vgd_kernel.features.sql.model import Arguments, Database, Engine, SqlError
 from vgd_kernel.features.sql.results import fits_float, plain
 from vgd_kernel.features.sql.statements import Script
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.table_values import own_value
+from vgd_kernel.model.table_values import native_value
 
 _TYPES = {
     "bool": "BOOLEAN", "int": "BIGINT", "uint": "BIGINT", "float": "DOUBLE PRECISION",
@@ -160,7 +160,9 @@ def _arrays(table: Any) -> dict[str, Any]:
 
     if isinstance(table, list):
         names = dict.fromkeys(name for row in table for name in row)
-        pairs = [(name, [own_value(row.get(name), zone=None) for row in table]) for name in names]
+        pairs = [
+            (name, [native_value(row.get(name), zone=None) for row in table]) for name in names
+        ]
     elif hasattr(table, "itertuples"):
         levels = [name for name in table.index.names if name is not None and name not in table]
         pairs = list((table.reset_index(levels) if levels else table).items())

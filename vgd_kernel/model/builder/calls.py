@@ -20,7 +20,7 @@ Built = Mapping[str, Mapping[str, Any]]
 """The entries that the preceding code has created, by ID."""
 
 
-class Reference(NodeId):
+class OutputRef(NodeId):
     """An output of a node in generated code. Its repr is its variable, once that is chosen."""
 
     def __init__(self, id: str, port: int = 0) -> None:
@@ -45,8 +45,8 @@ class Call:
     signature: Signature
     method: str
     arguments: dict[str, Any]
-    source: Reference | None = None
-    wired: Sequence[Reference] = ()
+    source: OutputRef | None = None
+    wired: Sequence[OutputRef] = ()
 
     def head(self, flow: str = "flow") -> str:
         """Return the code before the opening parenthesis."""
@@ -62,11 +62,11 @@ class Call:
         """Return the code of each argument."""
         return [piece for _, piece in self.signature.code(self.arguments)]
 
-    def references(self) -> Iterator[Reference]:
+    def references(self) -> Iterator[OutputRef]:
         """Yield the nodes that the code names."""
         for value in (self.source, *self.arguments.values()):
             items = value if isinstance(value, list) else [value]
-            yield from (item for item in items if isinstance(item, Reference))
+            yield from (item for item in items if isinstance(item, OutputRef))
 
     def imports(self) -> dict[str, str]:
         """Return the module of each name that the arguments use, other than nodes."""
@@ -110,9 +110,9 @@ def arguments_of(signature: Signature, entry: Mapping[str, Any], built: Built) -
     for name, value in (arguments or {}).items():
         refers_to = signature.parameters[name].refers_to if name in signature.parameters else ""
         if arguments and refers_to.startswith("config:"):
-            arguments[name] = Reference(value)
+            arguments[name] = OutputRef(value)
         elif arguments and refers_to == "nodes" and isinstance(value, list):
-            arguments[name] = [Reference(id) if is_built(id) else id for id in value]
+            arguments[name] = [OutputRef(id) if is_built(id) else id for id in value]
     return arguments
 
 
@@ -121,7 +121,7 @@ def call_of(
     method: str,
     built: Built,
     registry: Registry,
-    senders: Sequence[Reference] = (),
+    senders: Sequence[OutputRef] = (),
 ) -> Call | None:
     """Return the call that adds an entry, without its ID, or None if its type rejects it.
 
@@ -163,7 +163,7 @@ def _place(call: Call, entry: Mapping[str, Any], built: Built, registry: Registr
         is_tab = isinstance(tab, str) and built.get(tab, {}).get("type") in ("tab", "subflow")
         expected["z"] = tab if is_tab else MISSING
         if is_tab and tab != default_tab:
-            arguments["tab"] = Reference(str(tab))
+            arguments["tab"] = OutputRef(str(tab))
         if is_placed(entry):
             position, start = (entry["x"], entry["y"]), start_behind(sources)
             expected |= {"x": entry["x"], "y": entry["y"]}

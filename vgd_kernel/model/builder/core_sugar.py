@@ -41,8 +41,8 @@ def _span(name: str, keys: tuple[str, ...], units: Sequence[str], help: str) -> 
         spans = [as_number(seconds(each)) for each in as_list(value)]
         lengths = [each for each in spans if each is not None]
         if len(lengths) != len(amounts) or None in spans:
-            wanted = "a timedelta or seconds" if len(amounts) == 1 else "a pair of durations"
-            raise NodeArgumentError(f"It takes {wanted}, not {literal(value)}.")
+            expected = "a timedelta or seconds" if len(amounts) == 1 else "a pair of durations"
+            raise NodeArgumentError(f"It takes {expected}, not {literal(value)}.")
         fitting = (unit for unit in units if all(s % UNITS_S[unit] == 0 for s in lengths))
         unit = next(fitting, units[-1]) if any(lengths) else units[-1]
         texts = (number_text(round(length / UNITS_S[unit], 6)) for length in lengths)

@@ -303,9 +303,9 @@ class Signature:
                     keywords.name: current.get(keywords.name, {}) | given[keywords.name],
                 }
         names, keys = {each.name for each in named}, {key for each in named for key in each.keys}
-        kept = {name: value for name, value in current.items() if name not in (*names, "omit")}
+        unchanged = {name: value for name, value in current.items() if name not in (*names, "omit")}
         raw = {key: value for key, value in current.get("raw", {}).items() if key not in keys}
-        stored = self.stored({**kept, **given, "raw": raw | dict(given.get("raw", {}))})
+        stored = self.stored({**unchanged, **given, "raw": raw | dict(given.get("raw", {}))})
         before = {**self.defaults, **entry}
         return {
             key: value
@@ -371,11 +371,11 @@ class Signature:
     def _completed(self, arguments: dict[str, Any], target: Fields) -> dict[str, Any] | None:
         for _ in range(3):  # a raw field may change what the type fills in for another one
             try:
-                made = self.stored(arguments)
+                stored = self.stored(arguments)
             except _UNREADABLE:
                 return None
-            raw = {k: v for k, v in target.items() if not same(made.get(k, MISSING), v)}
-            omit = [key for key in made if key not in target]
+            raw = {k: v for k, v in target.items() if not same(stored.get(k, MISSING), v)}
+            omit = [key for key in stored if key not in target]
             if not raw and not omit:
                 return arguments
             if raw:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.checks.reach import steps_of
-from vgd_kernel.model.checks.view import Entry, View, finding
+from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import Problem
 
 
@@ -22,7 +22,7 @@ def _absent_tools(view: View, agent: Entry) -> Iterator[Problem]:
         if id not in view.document or not view.runs(view.document.entry(id)):
             seen, expected = f'The tool "{id}" is disabled or not in the flow', ""
             action = f"Remove it from the {agent['type']}'s tools; calls of it fail."
-            yield finding(
+            yield make_problem(
                 agent, "tools", seen, expected, action, code="missing-link", severity="error"
             )
 
@@ -43,7 +43,7 @@ def _silent_tools(view: View) -> Iterator[Problem]:
                 "a connection to a link out node in return mode",
             )
             action = "Add one after the tool's last node."
-            yield finding(tool, "", seen, expected, action, code="unlinked")
+            yield make_problem(tool, "", seen, expected, action, code="unlinked")
 
 
 keep_moved_names(__name__)

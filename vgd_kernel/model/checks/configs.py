@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from vgd_kernel.model.checks.view import Entry, View, finding
+from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.flow import strings_in
@@ -16,15 +16,15 @@ from vgd_kernel.model.type_names import FLOW_WIDE, builtin_type
 def check_configs(view: View) -> Iterator[Problem]:
     for entry in view.running():
         cls = view.registry.get(entry["type"])
-        for name, wanted, required in config_references(cls) if cls is not None else ():
-            problem = _reference(view, entry, name, wanted, required=required)
+        for name, config_type, required in config_references(cls) if cls is not None else ():
+            problem = _reference(view, entry, name, config_type, required=required)
             if problem is not None:
                 yield problem
     yield from _unused(view)
 
 
 def _reference(
-    view: View, entry: Entry, name: str, wanted: str, *, required: bool
+    view: View, entry: Entry, name: str, config_type: str, *, required: bool
 ) -> Problem | None:
     id = entry.get(name)
     if not id:
@@ -33,26 +33,26 @@ def _reference(
         return None
     elif id not in view.document:
         seen = f'The config node "{id}" is not in the flow'
-    elif not _fits(view, entry, view.document.entry(id), wanted):
+    elif not _fits(view, entry, view.document.entry(id), config_type):
         seen = f'"{id}" is a {view.document.entry(id)["type"]} node'
     else:
         seen = ""
     if not seen:
         return None
     if builtin_type(view.registry.get(entry["type"])):
-        wanted = view.registry.builtin_name(wanted)
-    action = f"Select or add a {wanted} node."
-    text = f"the ID of a {wanted} node"
-    return finding(entry, name, seen, text, action, code="missing-config", severity="error")
+        config_type = view.registry.builtin_name(config_type)
+    action = f"Select or add a {config_type} node."
+    text = f"the ID of a {config_type} node"
+    return make_problem(entry, name, seen, text, action, code="missing-config", severity="error")
 
 
-def _fits(view: View, user: Entry, config: Entry, wanted: str) -> bool:
+def _fits(view: View, user: Entry, config: Entry, config_type: str) -> bool:
     """Return whether a config node has the expected type. Built-in nodes expect built-in ones."""
     cls = view.registry.get(config["type"])
     if cls is None:
-        return bool(config["type"] == wanted)
+        return bool(config["type"] == config_type)
     is_builtin = builtin_type(view.registry.get(user["type"]))
-    return wanted == (builtin_type(cls) if is_builtin else cls.spec.type)
+    return config_type == (builtin_type(cls) if is_builtin else cls.spec.type)
 
 
 def _unused(view: View) -> Iterator[Problem]:
@@ -72,4 +72,4 @@ def _unused(view: View) -> Iterator[Problem]:
         if id not in used:
             action = "Select it in a node's form, or remove it."
             seen = "This config node is unused"
-            yield finding(entry, "", seen, "", action, code="unused-config")
+            yield make_problem(entry, "", seen, "", action, code="unused-config")

@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from vgd_kernel.model.checks.view import Entry, View, finding
+from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import NodeConfigError, Problem
-from vgd_kernel.model.partitions import check_copies, cut
+from vgd_kernel.model.partitions import check_replicas, cut
 from vgd_kernel.model.placement import Placement
 
 _IN_TEXT = re.compile(
@@ -28,7 +28,7 @@ def check_cuts(view: View) -> Iterator[Problem]:
         return  # reported by the check of the placements
     for part in parts:
         try:
-            check_copies(part.entries, part.placement.replicas)
+            check_replicas(part.entries, part.placement.replicas)
         except NodeConfigError as error:
             yield from error.problems
     if len(parts) == 1:
@@ -42,7 +42,7 @@ def check_cuts(view: View) -> Iterator[Problem]:
                 if tab not in subflows:  # an instance has its own flow context and is never split
                     users.setdefault((context, tab), {}).setdefault(part.name, entry)
             if _calls_by_name(entry):
-                yield finding(
+                yield make_problem(
                     entry,
                     "links" if entry["type"] == "link call" else "func",
                     f'A dynamic link call runs in partition "{part.name}", one of {len(parts)}',
@@ -55,7 +55,7 @@ def check_cuts(view: View) -> Iterator[Problem]:
         if len(by_part) > 1:
             first = next(iter(by_part.values()))
             where = ", ".join(f'"{name}" (node {e["id"]})' for name, e in by_part.items())
-            yield finding(
+            yield make_problem(
                 first,
                 "vgd.placement",
                 f"The {context} context is used in partitions {where}, but partitions do not "
@@ -77,7 +77,7 @@ def contexts_of(value: Any, key: str = "") -> set[str]:
     if isinstance(value, str):
         if value in ("flow", "global"):
             return {value} if _TYPE_KEY.search(key) else set()
-        return {next(filter(None, found)) for found in _IN_TEXT.findall(value)}
+        return {next(filter(None, groups)) for groups in _IN_TEXT.findall(value)}
     if isinstance(value, Mapping):
         pairs = [(str(name), item) for name, item in value.items() if name not in ("type", "name")]
         return set().union(*(contexts_of(item, name) for name, item in pairs))

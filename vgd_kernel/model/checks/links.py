@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 
-from vgd_kernel.model.checks.view import Entry, View, finding
+from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.wiring import links_of
 
@@ -13,9 +13,9 @@ def check_links(view: View) -> Iterator[Problem]:
     links = links_of(view.document)
     for entry in view.of_type("link out"):
         if entry.get("mode", "link") == "link":
-            kept = [link for link in links.get(entry["id"], ()) if _is_link_in(view, link)]
+            valid = [link for link in links.get(entry["id"], ()) if _is_link_in(view, link)]
             yield from _missing(
-                view, entry, _declared(entry), "messages sent to it are dropped", kept
+                view, entry, _declared(entry), "messages sent to it are dropped", valid
             )
             if not links.get(entry["id"]):
                 yield _unlinked(entry, "is not linked to a link in node")
@@ -44,7 +44,7 @@ def _is_link_in(view: View, id: str) -> bool:
 
 
 def _missing(
-    view: View, entry: Entry, links: Iterable[str], effect: str, kept: Collection[str]
+    view: View, entry: Entry, links: Iterable[str], effect: str, valid: Collection[str]
 ) -> Iterator[Problem]:
     """Yield a problem for each link whose target is missing.
 
@@ -58,17 +58,17 @@ def _missing(
             seen = f'The link target "{link}" is a {view.document.entry(link)["type"]} node'
         else:
             continue
-        yield finding(
+        yield make_problem(
             entry,
             "links",
             seen,
             "a link in node in this flow",
             f"Choose another target; {effect}.",
             code="missing-link",
-            severity="warning" if kept or entry["type"] != "link call" else "error",
+            severity="warning" if valid or entry["type"] != "link call" else "error",
         )
 
 
 def _unlinked(entry: Entry, seen: str) -> Problem:
     action = "Select a link in the node's form, or remove the node."
-    return finding(entry, "links", f"This node {seen}", "", action, code="unlinked")
+    return make_problem(entry, "links", f"This node {seen}", "", action, code="unlinked")

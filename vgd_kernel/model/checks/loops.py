@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from vgd_kernel.model.checks.view import View, finding
+from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.wiring import links_of, wires_of
 
@@ -33,7 +33,7 @@ def check_loops(view: View) -> Iterator[Problem]:
 def _cycle(view: View, cycle: list[str], seen: str, *, endless: bool) -> Problem:
     first = view.document.entry(cycle[0])
     path = " → ".join([*cycle, cycle[0]])
-    return finding(
+    return make_problem(
         first,
         "links" if "links" in first else "wires",
         f"{seen}: {path}",

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from vgd_kernel.model.cases import cases_of, find_node
-from vgd_kernel.model.checks.view import Entry, View, finding
+from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import NodeConfigError, Problem, UnknownNodeError
 from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.wiring import links_of, wires_of
@@ -23,7 +23,7 @@ def check_reach(view: View) -> Iterator[Problem]:
     for entry in view.running():
         config = view.configs.get(entry["id"])
         if config is not None and config.spec.inputs and entry["id"] not in reached:
-            yield finding(
+            yield make_problem(
                 entry,
                 "wires",
                 "This node is unreachable: no source node is connected to it",
@@ -35,7 +35,7 @@ def check_reach(view: View) -> Iterator[Problem]:
 
 def _reached(view: View) -> set[str]:
     steps = steps_of(view)
-    waiting = [*_sources(view), *_given(view)]
+    waiting = [*_sources(view), *_test_inputs(view)]
     reached = set(waiting)
     while waiting:
         for target in steps.get(waiting.pop(), ()):
@@ -65,7 +65,7 @@ def _sources(view: View) -> Iterator[str]:
             yield str(entry["id"])
 
 
-def _given(view: View) -> Iterator[str]:
+def _test_inputs(view: View) -> Iterator[str]:
     """Yield the nodes that test cases send messages to."""
     try:
         cases = cases_of(view.document)
@@ -88,7 +88,7 @@ def steps_of(view: View) -> Mapping[str, list[str]]:
         definition = _definition(view, entry)
         if definition is not None:
             own.extend(_inner(definition.get("in")))
-            _leave(entry, definition, steps)
+            _add_exits(entry, definition, steps)
             continue
         own.extend(target for _, target in wires_of(entry))
         own.extend(links.get(entry["id"], ()))
@@ -109,7 +109,7 @@ def _definition(view: View, entry: Entry) -> Entry | None:
     return view.document.entry(id)
 
 
-def _leave(instance: Entry, definition: Entry, steps: dict[str, list[str]]) -> None:
+def _add_exits(instance: Entry, definition: Entry, steps: dict[str, list[str]]) -> None:
     """Add the edges from the inner nodes of a subflow instance to the targets of its outputs."""
     outputs = definition.get("out")
     ports = list(outputs) if isinstance(outputs, list) else []

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from vgd_kernel.model.checks.view import Entry, View, finding
+from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.literal_secrets import (
     LITERAL_TYPES,
@@ -24,7 +24,7 @@ from vgd_kernel.model.literal_secrets import (
     SHORTEST as SHORTEST,
 )
 from vgd_kernel.model.node import DOCUMENT_FIELDS
-from vgd_kernel.model.secrecy import SHOWN
+from vgd_kernel.model.secrecy import REDACTED
 
 _FORMS = (
     ("a private key", re.compile(r"-----BEGIN (?:[A-Z0-9]+ )*PRIVATE KEY-----")),
@@ -78,11 +78,11 @@ def check_secrets(view: View) -> Iterator[Problem]:
     for entry in view.document:
         seen: set[str] = set()
         for field, what in _entry(entry):
-            if what == SHOWN:
-                yield finding(
+            if what == REDACTED:
+                yield make_problem(
                     entry,
                     field,
-                    f"{SHOWN} replaces a secret that was removed when the flow was saved",
+                    f"{REDACTED} replaces a secret that was removed when the flow was saved",
                     "the secret",
                     "Enter it again, preferably as an environment variable: ${NAME}.",
                     code="secret",
@@ -90,7 +90,7 @@ def check_secrets(view: View) -> Iterator[Problem]:
                 )
             elif field not in seen:
                 seen.add(field)
-                yield finding(
+                yield make_problem(
                     entry,
                     field,
                     f"Found {what} in plain text",
@@ -149,8 +149,8 @@ def _named_pair(item: Mapping[str, Any], field: str) -> Iterator[tuple[str, str]
 
 
 def _by_form(text: str) -> Iterator[str]:
-    if SHOWN in text:
-        yield SHOWN
+    if REDACTED in text:
+        yield REDACTED
         return
     for what, form in _FORMS:
         if form.search(text):

@@ -15,7 +15,7 @@ from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.wiring import links_of, wires_of
 
 
-def speaker(view: View, id: str, port: int) -> str:
+def sender_at(view: View, id: str, port: int) -> str:
     """Return the ID of the node, or the subflow port, that sends from an output."""
     definition = definition_of(view.document.entry(id)) if id in view.document else ""
     return f"{definition}:out:{port}" if definition else id
@@ -38,7 +38,7 @@ def senders_of(view: View) -> dict[str, set[str]]:
     links = links_of(view.document)
     for entry in view.running():
         for port, target in wires_of(entry):
-            senders.setdefault(target, set()).add(speaker(view, entry["id"], port))
+            senders.setdefault(target, set()).add(sender_at(view, entry["id"], port))
         for target in links.get(entry["id"], ()):
             senders.setdefault(target, set()).add(entry["id"])
         if definition := definition_of(entry):
@@ -50,20 +50,20 @@ def senders_of(view: View) -> dict[str, set[str]]:
     return senders
 
 
-def takers_of(view: View, id: str) -> Iterator[str]:
+def receivers_of(view: View, id: str) -> Iterator[str]:
     """Yield the nodes that receive a node's input: itself, or a subflow's first inner nodes."""
     waiting, seen = [id], set()
     while waiting:
-        taker = waiting.pop()
-        if taker in seen or taker not in view.document:
+        receiver = waiting.pop()
+        if receiver in seen or receiver not in view.document:
             continue
-        seen.add(taker)
-        definition = definition_of(view.document.entry(taker))
+        seen.add(receiver)
+        definition = definition_of(view.document.entry(receiver))
         if definition and definition in view.document:
             inputs = _ports(view.document.entry(definition).get("in"))
             waiting += [end for port in inputs for end, _ in _ends(port)]
         else:
-            yield taker
+            yield receiver
 
 
 def _inner_wires(view: View, definition: Entry) -> Iterator[tuple[str, str]]:
@@ -73,7 +73,7 @@ def _inner_wires(view: View, definition: Entry) -> Iterator[tuple[str, str]]:
         yield from ((end, f"{id}:in:0") for end, _ in _ends(port))
     for index, port in enumerate(_ports(definition.get("out"))):
         for end, number in _ends(port):
-            source = f"{id}:in:0" if end == id else speaker(view, end, number)
+            source = f"{id}:in:0" if end == id else sender_at(view, end, number)
             yield f"{id}:out:{index}", source
 
 

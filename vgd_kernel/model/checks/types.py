@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from vgd_kernel.model.checks.senders import definition_of, senders_of, speaker, takers_of
-from vgd_kernel.model.checks.view import View, finding
+from vgd_kernel.model.checks.senders import definition_of, receivers_of, sender_at, senders_of
+from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.port_types import resolve
 from vgd_kernel.model.wiring import wires_of
@@ -19,17 +19,17 @@ def check_types(view: View) -> Iterator[Problem]:
     types = _Types(view)
     for entry in view.running():
         for port, target in wires_of(entry):
-            source = speaker(view, entry["id"], port)
-            for name, wanted in types.wanted(target):
-                given = types.given(source, name)
-                if given and given.isdisjoint(wanted):
+            source = sender_at(view, entry["id"], port)
+            for name, accepted in types.input_types(target):
+                sent = types.output_types(source, name)
+                if sent and sent.isdisjoint(accepted):
                     kind = view.document.entry(target)["type"]
-                    yield finding(
+                    yield make_problem(
                         entry,
                         f"wires.{port}",
                         f'The wire to "{target}" ({kind}) sends msg.{name} as '
-                        f"{' or '.join(sorted(given))}",
-                        " or ".join(wanted),
+                        f"{' or '.join(sorted(sent))}",
+                        " or ".join(accepted),
                         "Convert the value first, or connect a different node.",
                         code="type-mismatch",
                         severity="error",
@@ -42,14 +42,14 @@ class _Types:
     def __init__(self, view: View) -> None:
         self._view = view
         self._accepted: dict[str, dict[str, tuple[str, ...]]] = {}
-        self._given: dict[tuple[str, str], frozenset[str]] = {}
+        self._outputs: dict[tuple[str, str], frozenset[str]] = {}
         self._called = view.calls_links_by_name() or any(True for _ in view.of_type("link call"))
         self._senders = senders_of(view)
 
-    def wanted(self, id: str) -> Iterator[tuple[str, tuple[str, ...]]]:
+    def input_types(self, id: str) -> Iterator[tuple[str, tuple[str, ...]]]:
         """Yield each property and the types that a node, or a subflow's first nodes, accept."""
-        for taker in takers_of(self._view, id):
-            yield from self._accepted_by(taker).items()
+        for receiver in receivers_of(self._view, id):
+            yield from self._accepted_by(receiver).items()
 
     def _accepted_by(self, id: str) -> dict[str, tuple[str, ...]]:
         """Return the types that a node takes, by property."""
@@ -61,13 +61,13 @@ class _Types:
             self._accepted[id] = resolve(shape, config.to_raw()) if known and config else {}
         return self._accepted[id]
 
-    def given(self, id: str, name: str, depth: int = 0) -> frozenset[str]:
+    def output_types(self, id: str, name: str, depth: int = 0) -> frozenset[str]:
         """Return the types of a property in a node's output, or an empty set if unknown."""
         key = (id, name)
-        if key not in self._given:
-            self._given[key] = frozenset()  # within a cycle
-            self._given[key] = self._find(id, name, depth)
-        return self._given[key]
+        if key not in self._outputs:
+            self._outputs[key] = frozenset()  # within a cycle
+            self._outputs[key] = self._find(id, name, depth)
+        return self._outputs[key]
 
     def _find(self, id: str, name: str, depth: int) -> frozenset[str]:
         document = self._view.document
@@ -87,5 +87,5 @@ class _Types:
         senders = self._senders.get(id, set())
         if depth > DEPTH or not senders:
             return frozenset()
-        found = [self.given(source, name, depth + 1) for source in senders]
-        return frozenset().union(*found) if all(found) else frozenset()
+        upstream = [self.output_types(source, name, depth + 1) for source in senders]
+        return frozenset().union(*upstream) if all(upstream) else frozenset()

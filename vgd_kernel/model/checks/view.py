@@ -55,7 +55,7 @@ class View:
         return any("linkcall" in str(entry.get("func", "")) for entry in self.of_type("function"))
 
 
-def finding(
+def make_problem(
     entry: Entry,
     field: str,
     seen: str,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from vgd_kernel.model.secrecy import SHOWN, redact
+from vgd_kernel.model.secrecy import REDACTED, redact
 
 _SPACE = re.compile(r"[ \t\n\r]*")
 _PLAIN = re.compile(r'[^"\\\x00-\x1f]*')
@@ -77,7 +77,7 @@ class _Reader:
     def excerpt(self) -> str:
         text, position = self.text, self.position
         if redact(text) != text:  # a part of a secret would not be recognized later
-            return SHOWN
+            return REDACTED
         if len(text) <= 2 * _CONTEXT:
             return f'"{text}"'
         start, end = position - _CONTEXT, position + _CONTEXT
@@ -98,20 +98,20 @@ class _Reader:
         elif character and (character in "0123456789-"):
             self.number()
         else:
-            for wanted in _LITERALS.get(character, ["nothing"]):
-                if self.next != wanted:
+            for letter in _LITERALS.get(character, ["nothing"]):
+                if self.next != letter:
                     self.unexpected()
                 self.position += 1
 
     def object(self) -> None:
         self.position += 1
-        wanted = "property name or '}'"
+        expected = "property name or '}'"
         if self.space() == "}":
             self.position += 1
             return
         while True:
             if self.space() != '"':
-                self.unexpected(wanted)
+                self.unexpected(expected)
             self.string()
             if self.space() != ":":
                 self.unexpected("':' after property name")
@@ -123,7 +123,7 @@ class _Reader:
             if self.next != ",":
                 self.unexpected("',' or '}' after property value")
             self.position += 1
-            wanted = "double-quoted property name"
+            expected = "double-quoted property name"
 
     def list(self) -> None:
         self.position += 1
@@ -172,9 +172,9 @@ class _Reader:
     def digits(self) -> bool:
         match = _DIGITS.match(self.text, self.position)
         assert match is not None, "the pattern matches nothing too"
-        found = match.end() > self.position
+        has_digits = match.end() > self.position
         self.position = match.end()
-        return found
+        return has_digits
 
     def number(self) -> None:
         if self.next == "-":

@@ -17,7 +17,7 @@ _encode = msgspec.json.Encoder().encode
 _UNLIKE = re.compile(rb"\.0(?![0-9])|[0-9]e")
 """Matches numbers that JavaScript formats differently, and strings that resemble them."""
 
-MOST_LEVELS = 100
+MAX_LEVELS = 100
 """Deeper values take the slow path, which detects circular references."""
 
 
@@ -32,7 +32,7 @@ def quick_json(value: Any) -> str | None:
     except (TypeError, ValueError, OverflowError, RecursionError, msgspec.MsgspecError):
         return None
     level = [value]
-    for _ in range(MOST_LEVELS):
+    for _ in range(MAX_LEVELS):
         kinds = set(map(type, level))
         if not kinds <= _TREES or (float in kinds and _UNLIKE.search(text)):
             return None

@@ -20,8 +20,7 @@ import msgspec
 from vgd_kernel.model.context import DEFAULT_STORE, Context
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata_contexts import selection, with_selections
-from vgd_kernel.model.js.jsonata_errors import blamed, jsonata_error
-from vgd_kernel.model.js.jsonata_naming import LEGACY, Evaluate, naming
+from vgd_kernel.model.js.jsonata_errors import jsonata_error, locate_error
 from vgd_kernel.model.js.jsonata_reference import ReferenceExpression
 from vgd_kernel.model.js.jsonata_rewriting import (
     register_functions,
@@ -31,12 +30,13 @@ from vgd_kernel.model.js.jsonata_rewriting import (
     with_patterns,
     wrong_range,
 )
+from vgd_kernel.model.js.jsonata_selectors import LEGACY, Evaluate, compile_selector
 from vgd_kernel.model.js.moments import Moment, MomentLibrary
 from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.libraries import load_on_lasting_thread
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.own_thread import OwnThread
-from vgd_kernel.model.table_values import own_value
+from vgd_kernel.model.own_thread import ThreadOwned
+from vgd_kernel.model.table_values import native_value
 
 TIMEOUT_MS = 5_000
 """The evaluation timeout. The library holds the GIL, so an infinite loop would block all."""
@@ -53,7 +53,7 @@ _ADVICE = "expected a JSONata expression such as payload.value * 2. Fix the expr
 _MOMENT_MARK = "_isAMomentObject"
 _MOMENT_TEXT = re.compile(r'\{"' + _MOMENT_MARK + r'":(\d+)\}')
 
-_MOST = 2**63
+_INT_LIMIT = 2**63
 """The library supports only integers below this."""
 
 _MARK = "\ue000held"
@@ -68,20 +68,20 @@ def _register(expression: Any, ctx: Context, stashes: list[Stash]) -> None:
         context = ctx.context(scope)
         get = partial(context.get, store=store or DEFAULT_STORE)
         is_part = keys and path.partition(".")[0] not in context.seed
-        found = selection(get, path, keys) if is_part else get(path)
-        if found is UNDEFINED:
+        value = selection(get, path, keys) if is_part else get(path)
+        if value is UNDEFINED:
             return {}
-        if not stashes and not ends(found):
+        if not stashes and not is_acyclic(value):
             raise TypeError(_CIRCULAR)
-        return {"v": stashes[0].hide(found) if stashes else found}
+        return {"v": stashes[0].hide(value) if stashes else value}
 
     def plain_value(scope: Any, path: str, *_: Any) -> Any:
         return context_value(scope, path, None).get("v")
 
     def env(name: str) -> Any:
-        found = ctx.env(name)
-        found = "" if found is UNDEFINED else found
-        return stashes[0].hide(found) if stashes else found
+        value = ctx.env(name)
+        value = "" if value is UNDEFINED else value
+        return stashes[0].hide(value) if stashes else value
 
     expression.register("_flowContext", partial(context_value, "flow"))
     expression.register("_globalContext", partial(context_value, "global"))
@@ -115,7 +115,7 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
                 return compile(text, ctx, None)
             return with_numerals(text, lambda text: _compiled(text, ctx, None))
 
-        return naming(text, library) or library(text)
+        return compile_selector(text, library) or library(text)
     moments = Moments(ctx)
     return moments.around(compile(text, ctx, moments))
 
@@ -207,15 +207,15 @@ def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evalua
         exists = _prepared(f"$exists(({text}\n))", ctx, moments, stashes)
     except ValueError as error:
         raise ExpressionError(jsonata_error(str(error), text), advice=_ADVICE) from None
-    legacy, kept = bool(LEGACY.search(text)), OwnThread((expression, exists))
+    legacy, owned = bool(LEGACY.search(text)), ThreadOwned((expression, exists))
     writes, warn = _WRITES.search(text) is not None, _table_warning(text, ctx)
 
     def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
         data = {"msg": msg} if legacy else msg
-        if ends(data):
+        if is_acyclic(data):
             try:
                 result = expression.evaluate(data, bindings)
-                if result is None and not kept.held[1].evaluate(data, bindings):
+                if result is None and not owned.held[1].evaluate(data, bindings):
                     return UNDEFINED
                 if not writes or "null" not in (result if type(result) is str else repr(result)):
                     return result
@@ -223,7 +223,7 @@ def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evalua
                 pass
             except ValueError as error:
                 if _INSIDE.search(str(error)) is None:
-                    raise blamed(str(error), text, attempt(data, bindings)) from None
+                    raise locate_error(str(error), text, attempt(data, bindings)) from None
         stash = Stash()
         if moments is not None:
             moments.stash = stash
@@ -235,7 +235,7 @@ def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evalua
             if result is None and not exists.evaluate(data, bindings):
                 return UNDEFINED
         except (TypeError, ValueError) as error:
-            raise blamed(str(error), text, attempt(data, bindings)) from None
+            raise locate_error(str(error), text, attempt(data, bindings)) from None
         finally:
             stashes.clear()
         return stash.show(result)
@@ -282,40 +282,43 @@ class Moments:
 
         return evaluate_with_moments
 
-    def _taken(self, given: Mapping[str, Any]) -> list[Any]:
-        count = max(map(int, given), default=-1) + 1
-        return [self._shown(self.stash.show(given.get(str(n), UNDEFINED))) for n in range(count)]
+    def _decode_arguments(self, arguments: Mapping[str, Any]) -> list[Any]:
+        count = max(map(int, arguments), default=-1) + 1
+        return [
+            self._from_marker(self.stash.show(arguments.get(str(n), UNDEFINED)))
+            for n in range(count)
+        ]
 
-    def _shown(self, value: Any) -> Any:
+    def _from_marker(self, value: Any) -> Any:
         if isinstance(value, dict) and _MOMENT_MARK in value:
             return self._held[int(value[_MOMENT_MARK])]
         return value
 
-    def _kept(self, value: Any) -> Any:
+    def _to_marker(self, value: Any) -> Any:
         if not isinstance(value, Moment):
             return value
         if value not in self._held:
             self._held.append(value)
         return {_MOMENT_MARK: self._held.index(value)}
 
-    def _make(self, given: Mapping[str, Any]) -> Any:
-        return self._call(None, given)
+    def _make(self, arguments: Mapping[str, Any]) -> Any:
+        return self._call(None, arguments)
 
-    def _make_plainly(self, *given: Any) -> Any:
-        return self._make({str(place): value for place, value in enumerate(given)})
+    def _make_plainly(self, *arguments: Any) -> Any:
+        return self._make({str(place): value for place, value in enumerate(arguments)})
 
-    def _call(self, method: str | None, given: Mapping[str, Any]) -> Any:
+    def _call(self, method: str | None, arguments: Mapping[str, Any]) -> Any:
         try:
-            return self._kept(self._library.call(method, *self._taken(given)))
+            return self._to_marker(self._library.call(method, *self._decode_arguments(arguments)))
         except ExpressionError as error:
             raise ValueError(str(error)) from None
 
     def result(self, value: Any) -> Any:
         """Return a result with its moments as dates, or as ISO strings inside strings."""
         if isinstance(value, dict):
-            found = self._shown(value)
-            if isinstance(found, Moment):
-                return found.date()
+            moment = self._from_marker(value)
+            if isinstance(moment, Moment):
+                return moment.date()
             return {key: self.result(item) for key, item in value.items()}
         if isinstance(value, list):
             return [self.result(item) for item in value]
@@ -352,14 +355,14 @@ class Stash:
             raise ExpressionError("The message is nested too deeply", advice=advice) from None
 
     def _hidden(self, value: Any, key: Any = None) -> Any:
-        if type(value) is int and not -_MOST < value < _MOST:
+        if type(value) is int and not -_INT_LIMIT < value < _INT_LIMIT:
             return float(value)  # JavaScript has only floats
         if value is None or isinstance(value, (str, bool, int, float)):
             return value
         if not isinstance(value, (Mapping, list, tuple)) or id(value) in self._around:
             if isinstance(value, Decimal) and _fits_float(value):
                 return float(value)  # as jsonatapy reads it
-            if isinstance(own := own_value(value), (int, float)) and value.dtype.kind != "m":
+            if isinstance(own := native_value(value), (int, float)) and value.dtype.kind != "m":
                 return self._hidden(own)
             if isinstance(key, str) and hasattr(type(value), "itertuples"):
                 self.table_keys.append(key)
@@ -376,7 +379,7 @@ class Stash:
 
     def _written(self, found: re.Match[str]) -> str:
         """Return a marked value as JSON, or as Python prints it if JavaScript has no such type."""
-        value = own_value(self.values[int(found[1])])
+        value = native_value(self.values[int(found[1])])
         if isinstance(value, datetime) or not isinstance(value, _PRINTED):
             return to_json_text(value)
         is_in_json = _JSON_ITEM.search(found.string, max(found.start() - 80, 0), found.start())
@@ -425,7 +428,7 @@ def _skip(value: Any) -> None:
 _encode = msgspec.json.Encoder(enc_hook=_skip).encode
 
 
-def ends(value: Any) -> bool:
+def is_acyclic(value: Any) -> bool:
     """Return whether a value is certainly free of circular references.
 
     The library follows a circular reference until it runs out of memory.

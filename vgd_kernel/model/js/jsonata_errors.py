@@ -71,9 +71,9 @@ class JsonataError(ExpressionError):
         reason: The jsonata.js error code, such as ``D3137``, or empty if there is none.
     """
 
-    def __init__(self, said: str, expression: str) -> None:
-        super().__init__(jsonata_error(said, expression))
-        lead = _LEAD.match(said)
+    def __init__(self, message: str, expression: str) -> None:
+        super().__init__(jsonata_error(message, expression))
+        lead = _LEAD.match(message)
         self.reason = (lead[1] or "") if lead else ""
 
     @classmethod
@@ -85,20 +85,20 @@ class JsonataError(ExpressionError):
 
     def as_object(self) -> ExpressionError:
         """Return the error for a node that passes on the thrown object unchanged."""
-        found = ExpressionError("[object Object]")
-        found.code = self.reason
-        return found
+        error = ExpressionError("[object Object]")
+        error.code = self.reason
+        return error
 
 
-def jsonata_error(said: str, expression: str) -> str:
+def jsonata_error(message: str, expression: str) -> str:
     """Return the text of an error of an expression as jsonata.js words it.
 
     >>> jsonata_error("Parse error: S0203: Expected RightParen before end of expression", "(1")
     'Expected ")" before end of expression'
     """
-    lead = _LEAD.match(said)
+    lead = _LEAD.match(message)
     assert lead is not None, "the pattern matches nothing too"
-    code, text = lead[1] or "", said[lead.end() :]
+    code, text = lead[1] or "", message[lead.end() :]
     if code in _FIXED:
         return _FIXED[code]
     if text == "Unclosed comment":
@@ -141,8 +141,8 @@ def _operator(text: str, expression: str) -> str:
 
 def _argument(text: str, expression: str) -> str:
     count = re.match(r"Argument count mismatch: expected ([0-9]+), got ([0-9]+)", text)
-    found = re.match(r"Argument ([0-9]+)", text)
-    place = min(int(count[1]), int(count[2])) + 1 if count else int(found[1]) if found else 1
+    match = re.match(r"Argument ([0-9]+)", text)
+    place = min(int(count[1]), int(count[2])) + 1 if count else int(match[1]) if match else 1
     return f"Argument {place} of function {_function(expression)} does not match function signature"
 
 
@@ -152,23 +152,23 @@ def _context(text: str, expression: str) -> str:
 
 
 def _array(text: str, expression: str) -> str:
-    found = re.match(r"Argument ([0-9]+) must be an array of (\w+)", text)
-    if found is None:
+    match = re.match(r"Argument ([0-9]+) must be an array of (\w+)", text)
+    if match is None:
         return text
-    kind = f'"{found[2].lower()}s"'
-    return f"Argument {found[1]} of function {_function(expression)} must be an array of {kind}"
+    kind = f'"{match[2].lower()}s"'
+    return f"Argument {match[1]} of function {_function(expression)} must be an array of {kind}"
 
 
 def _cast(text: str, expression: str) -> str:
-    found = re.match(r"Cannot convert '(.*)' to number", text, re.DOTALL)
-    if found is None:
+    match = re.match(r"Cannot convert '(.*)' to number", text, re.DOTALL)
+    if match is None:
         return text
-    return f"Unable to cast value to a number: {json.dumps(found[1], ensure_ascii=False)}"
+    return f"Unable to cast value to a number: {json.dumps(match[1], ensure_ascii=False)}"
 
 
 def _syntax(text: str, expression: str) -> str:
-    said = jsonata_error(text.partition(": ")[2], expression)
-    return f'Syntax error in expression passed to function eval: "{said}"'
+    message = jsonata_error(text.partition(": ")[2], expression)
+    return f'Syntax error in expression passed to function eval: "{message}"'
 
 
 _WORDS: dict[str, Callable[[str, str], str]] = {
@@ -201,7 +201,7 @@ def parts(expression: str) -> list[str]:
     >>> parts("$abs($max(a)) ~> $map(function($x) { $abs($x) }) ~> $floor()")[:3]
     ['$max(a)', '$abs($max(a))', '$abs($max(a))']
     """
-    found: list[str] = []
+    calls: list[str] = []
     begun: list[int | None] = []
     bodies, before, place = 0, "", 0
     for token in _PIECE.finditer(expression):
@@ -213,26 +213,26 @@ def parts(expression: str) -> list[str]:
             begin = begun.pop()
             bodies -= bodies > 0
             if begin is not None:
-                found.append(expression[begin : token.end()])
+                calls.append(expression[begin : token.end()])
         elif token[0] == "~>" and not begun:
-            found.append(expression[: token.start()].rstrip())
+            calls.append(expression[: token.start()].rstrip())
         if not token[0].isspace():
             is_chained = before == "~>"  # so it takes the preceding value
             before, place = (f"~>{token[0]}" if is_chained else token[0]), token.start()
-    return [part for part in found if part != expression.strip()]
+    return [part for part in calls if part != expression.strip()]
 
 
-def blamed(said: str, text: str, evaluate: Try) -> JsonataError:
+def locate_error(message: str, text: str, evaluate: Try) -> JsonataError:
     """Find the failing subexpression, and return its error as jsonata.js words it.
 
     Args:
-        said: The library's error message.
+        message: The library's error message.
         text: The expression.
         evaluate: Evaluates against the same message.
     """
-    code = said[:5]
-    if code in ("T2009", "T2010") or said.startswith("Cannot compare"):
-        return JsonataError(_of_comparison(said, text, evaluate), text)
+    code = message[:5]
+    if code in ("T2009", "T2010") or message.startswith("Cannot compare"):
+        return JsonataError(_of_comparison(message, text, evaluate), text)
     if code in ("T0410", "T0411", "T0412"):
         for part in parts(text):
             try:
@@ -244,7 +244,7 @@ def blamed(said: str, text: str, evaluate: Try) -> JsonataError:
             except (TypeError, ExpressionError):
                 continue  # not valid on its own
         text = _without_parts(text)
-    return JsonataError(said, text)
+    return JsonataError(message, text)
 
 
 def _without_parts(expression: str) -> str:
@@ -269,38 +269,38 @@ def _word_before(expression: str, end: int) -> str:
     return next(filter(None, reversed(words)), "")
 
 
-def _noting(expression: str, begin: int, end: int) -> str:
+def _with_recording(expression: str, begin: int, end: int) -> str:
     """Return a slice of an expression, with comparisons rewritten to record their operands."""
-    found = []
+    chunks = []
     for match in _COMPARISON.finditer(expression, begin, end):
         sides = []
         for group in (1, 3):  # brackets may hold comparisons, too
             side, bracket = match[group], _BRACKET.search(match[group])
             inside = match.start(group) + bracket.end() if bracket else match.end(group)
             head = side[: inside - match.start(group)]
-            sides.append(head + _noting(expression, inside, match.end(group)))
+            sides.append(head + _with_recording(expression, inside, match.end(group)))
         left, right = sides
         sign = _word_before(expression, match.start()) or match[2]
-        told = f'$_noted({{"left":{left},"sign":"{sign}","right":{right}}})'
-        found += [expression[begin : match.start()], f"({told} and {left} {match[2]} {right})"]
+        record = f'$_noted({{"left":{left},"sign":"{sign}","right":{right}}})'
+        chunks += [expression[begin : match.start()], f"({record} and {left} {match[2]} {right})"]
         begin = match.end()
-    return "".join([*found, expression[begin:end]])
+    return "".join([*chunks, expression[begin:end]])
 
 
-def _of_comparison(said: str, text: str, evaluate: Try) -> str:
+def _of_comparison(message: str, text: str, evaluate: Try) -> str:
     seen: dict[str, Any] = {}
 
-    def note(given: dict[str, Any]) -> bool:
+    def note(operands: dict[str, Any]) -> bool:
         seen.clear()
-        seen.update(given)
+        seen.update(operands)
         return True
 
     with suppress(ValueError, TypeError, ExpressionError):  # usually the same error
-        evaluate(_noting(text, 0, len(text)), _noted=note)
+        evaluate(_with_recording(text, 0, len(text)), _noted=note)
     if not seen:
-        return said
+        return message
     sign = f'either side of operator "{seen["sign"]}" must'
-    if not said.startswith("T2009"):
+    if not message.startswith("T2009"):
         return f"T2010: The expressions {sign} evaluate to numeric or string values"
     left, right = (to_json_text(seen.get(side)) for side in ("left", "right"))
     return f"T2009: The values {left} and {right} {sign} be of the same data type"

@@ -32,10 +32,10 @@ _COMPONENT = "-_.!~*'()"
 
 def _decoding(name: str) -> Callable[[str], str]:
     def decode(text: str) -> str:
-        found = decode_component(text)
-        if found is None:
+        decoded = decode_component(text)
+        if decoded is None:
             raise ValueError(f'D3140: Malformed URL passed to ${name}(): "{text}"')
-        return found
+        return decoded
 
     return decode
 
@@ -228,10 +228,10 @@ class Token(NamedTuple):
 
 def tokens(expression: str) -> Iterator[Token]:
     is_value, place = False, 0
-    while found := _TOKEN.search(expression, place):
-        start = found.start()
-        pattern = _pattern(expression, start) if found[0] == "/" and not is_value else ""
-        part = pattern or found[0]
+    while match := _TOKEN.search(expression, place):
+        start = match.start()
+        pattern = _pattern(expression, start) if match[0] == "/" and not is_value else ""
+        part = pattern or match[0]
         place = start + len(part)
         if part.startswith("/*"):
             continue
@@ -254,14 +254,16 @@ def replaced(expression: str, changes: Iterable[tuple[Token, str]]) -> str:
 # Functions of jsonata.js that the library lacks or implements differently.
 
 
-def _of_given(function: Callable[[Any], Any]) -> Callable[[dict[str, Any]], dict[str, Any]]:
-    return lambda given: {"v": function(given["0"])} if "0" in given else {}
+def _with_optional_argument(
+    function: Callable[[Any], Any],
+) -> Callable[[dict[str, Any]], dict[str, Any]]:
+    return lambda arguments: {"v": function(arguments["0"])} if "0" in arguments else {}
 
 
 def register_functions(expression: Any) -> None:
     """Register the functions that `rewritten` expressions call."""
     for name, function in FUNCTIONS.items():
-        expression.register(f"_{name}", _of_given(function))
+        expression.register(f"_{name}", _with_optional_argument(function))
     expression.register("clone", lambda value, *_: _clone(value))  # for use as a value
     expression.register_override("random", lambda *_: random.random())  # noqa: S311 - as there
 
@@ -336,14 +338,14 @@ def with_patterns(expression: str) -> str:
     if not has_hard:
         return whole
     names = {name: f"$_{name[1:]}" for name in _TAKING}
-    found = ((token, names[token.text]) for token in tokens(whole) if token.text in names)
+    renames = ((token, names[token.text]) for token in tokens(whole) if token.text in names)
     defined = "".join(f"{names[name]}:={body};" for name, body in _TAKING.items())
-    return f"({defined}({replaced(whole, found)}\n))"
+    return f"({defined}({replaced(whole, renames)}\n))"
 
 
 def _may_be_empty(pattern: re.Pattern[str]) -> bool:
     """Return whether a pattern can match an empty string, after which the library continues."""
-    return any(not found[0] for text in ("", "a b") for found in pattern.finditer(text))
+    return any(not match[0] for text in ("", "a b") for match in pattern.finditer(text))
 
 
 def _in_rust(source: str) -> str:
@@ -356,11 +358,11 @@ def _matches(source: str, flags: str, text: str) -> list[dict[str, Any]]:
     """Return the matches in a string, up to a repeated empty match, which makes no progress."""
     pattern = compile_regex(source, ignore_case="i" in flags, several_lines="m" in flags)
     matches, place = list[dict[str, Any]](), 0
-    while found := pattern.search(text, place):
-        place, groups = found.end(), list(found.groups())
-        told = {"match": found[0], "start": found.start(), "end": place, "groups": groups}
-        matches.append(told)
-        if place >= len(text) or (len(matches) > 1 and not found[0]):
+    while match := pattern.search(text, place):
+        place, groups = match.end(), list(match.groups())
+        item = {"match": match[0], "start": match.start(), "end": place, "groups": groups}
+        matches.append(item)
+        if place >= len(text) or (len(matches) > 1 and not match[0]):
             break
     return matches
 
@@ -369,13 +371,13 @@ def _stuck() -> None:
     raise ValueError("D1004: Regular expression matches zero length string")
 
 
-def _pieces(given: dict[str, Any]) -> list[str]:
+def _pieces(arguments: dict[str, Any]) -> list[str]:
     """Return the substrings between matches, as ``$split`` does."""
-    text, most, place = given["text"], given.get("most"), 0
+    text, most, place = arguments["text"], arguments.get("most"), 0
     pieces = list[str]()
-    for found in given["found"]:
-        pieces.append(text[place : found["index"]])
-        place = found["index"] + len(found["match"])
+    for match in arguments["found"]:
+        pieces.append(text[place : match["index"]])
+        place = match["index"] + len(match["match"])
     pieces.append(text[place:])
     return pieces if most is None else pieces[: int(most)]
 

@@ -91,9 +91,9 @@ class ObjectValue(dict[str, Any]):
     @classmethod
     def array(cls, kind: str, items: list[Any]) -> ObjectValue:
         """Return a typed array."""
-        made = cls(kind)
-        made.update((str(index), item) for index, item in enumerate(items))
-        return made
+        result = cls(kind)
+        result.update((str(index), item) for index, item in enumerate(items))
+        return result
 
     @property
     def is_array(self) -> bool:
@@ -101,11 +101,11 @@ class ObjectValue(dict[str, Any]):
 
     def __deepcopy__(self, memo: dict[int, Any]) -> ObjectValue:
         """Return a copy that shares what stays in the isolate."""
-        made = ObjectValue(self.kind, name=self.name, lent=self.lent, is_whole=self.is_whole)
-        memo[id(self)] = made
-        made.held = clone_value(self.held, memo)
-        made.update((key, clone_value(item, memo)) for key, item in self.items())
-        return made
+        result = ObjectValue(self.kind, name=self.name, lent=self.lent, is_whole=self.is_whole)
+        memo[id(self)] = result
+        result.held = clone_value(self.held, memo)
+        result.update((key, clone_value(item, memo)) for key, item in self.items())
+        return result
 
     def inherited(self, name: str) -> Any:
         """Return the size of a Map or Set, or the length of a typed array; otherwise UNDEFINED."""

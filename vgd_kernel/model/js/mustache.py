@@ -106,12 +106,12 @@ def _one_variable(tokens: Sequence[Token], place: int, variable: _Part) -> Calla
     html = kind == "name"
 
     def render(msg: Message) -> str:
-        found: Any = msg.get(name)
-        kind = type(found)
-        if (kind is int and -_SAFE < found < _SAFE) or (
-            kind is str and (found.isalnum() or not (html and _SPECIAL.search(found)))
+        value: Any = msg.get(name)
+        kind = type(value)
+        if (kind is int and -_SAFE < value < _SAFE) or (
+            kind is str and (value.isalnum() or not (html and _SPECIAL.search(value)))
         ):
-            return f"{before}{found}{after}"
+            return f"{before}{value}{after}"
         return f"{before}{variable((msg,))}{after}"
 
     return render
@@ -150,11 +150,11 @@ def _value(name: str, look_up: LookUp, *, json: bool) -> Callable[[_Stack], Any]
 
     def value(stack: _Stack) -> Any:
         for view in stack:
-            hit, found = _find(view, keys)
-            if hit and found is not UNDEFINED:
+            hit, item = _find(view, keys)
+            if hit and item is not UNDEFINED:
                 # Node-RED escapes for JSON outside of sections only.
-                escape = json and len(stack) == 1 and isinstance(found, str)
-                return found.translate(_JSON) if escape else found
+                escape = json and len(stack) == 1 and isinstance(item, str)
+                return item.translate(_JSON) if escape else item
             if hit:
                 break
         return look_up(name)
@@ -166,10 +166,10 @@ def _find(view: Any, keys: tuple[str, ...]) -> tuple[bool, Any]:
     if len(keys) == 1:
         if view is None:  # an item of a list
             raise ExpressionError(f"Cannot read properties of null (reading '{keys[0]}')")
-        found = view.get(keys[0], UNDEFINED) if isinstance(view, Mapping) else UNDEFINED
-        if found is UNDEFINED and isinstance(view, list):
-            found = paths.read(view, keys[0])
-        return found is not UNDEFINED, found
+        value = view.get(keys[0], UNDEFINED) if isinstance(view, Mapping) else UNDEFINED
+        if value is UNDEFINED and isinstance(view, list):
+            value = paths.read(view, keys[0])
+        return value is not UNDEFINED, value
     for key in keys:
         if view is None or view is UNDEFINED:
             return False, UNDEFINED
@@ -182,23 +182,23 @@ def _variable(name: str, look_up: LookUp, *, html: bool, json: bool) -> _Part:
     keys = () if json or name.find(".") == 0 else tuple(name.split("."))
 
     def variable(stack: _Stack) -> str:
-        found: Any = stack[0] if keys else None
+        item: Any = stack[0] if keys else None
         for key in keys:
-            if type(found) is not dict:
+            if type(item) is not dict:
                 break
-            found = found.get(key)
+            item = item.get(key)
         else:  # the common case: a short string or number in the message
-            kind = type(found)
-            if kind is int and -_SAFE < found < _SAFE:
-                return str(found)
-            if kind is str and (found.isalnum() or not (html and _SPECIAL.search(found))):
-                return str(found)
-        found = value(stack)
-        if found is None or found is UNDEFINED:
+            kind = type(item)
+            if kind is int and -_SAFE < item < _SAFE:
+                return str(item)
+            if kind is str and (item.isalnum() or not (html and _SPECIAL.search(item))):
+                return str(item)
+        item = value(stack)
+        if item is None or item is UNDEFINED:
             return ""
-        if html and not is_number(found):
-            return to_text(found).translate(_HTML)
-        return to_text(found)
+        if html and not is_number(item):
+            return to_text(item).translate(_HTML)
+        return to_text(item)
 
     return variable
 
@@ -212,16 +212,16 @@ def _section(
         return "".join([part(stack) for part in inner])
 
     def section(stack: _Stack) -> str:
-        found = value(stack)
-        if not truthy(found):
+        current = value(stack)
+        if not truthy(current):
             return ""
-        if isinstance(found, (list, tuple)):
-            return "".join([write((item, *stack)) for item in found])
-        return write(stack if found is True else (found, *stack))
+        if isinstance(current, (list, tuple)):
+            return "".join([write((item, *stack)) for item in current])
+        return write(stack if current is True else (current, *stack))
 
     def otherwise(stack: _Stack) -> str:
-        found = value(stack)
-        return write(stack) if not truthy(found) or found == [] else ""
+        current = value(stack)
+        return write(stack) if not truthy(current) or current == [] else ""
 
     return otherwise if inverted else section
 
@@ -265,16 +265,16 @@ class _Reader:
         return _joined(self.tokens)
 
     def until(self, pattern: re.Pattern[str]) -> str:
-        found = pattern.search(self.text, self.position)
-        start, self.position = self.position, found.start() if found else len(self.text)
+        match = pattern.search(self.text, self.position)
+        start, self.position = self.position, match.start() if match else len(self.text)
         return self.text[start : self.position]
 
     def take(self, pattern: re.Pattern[str]) -> str:
-        found = pattern.match(self.text, self.position)
-        if found is None:
+        match = pattern.match(self.text, self.position)
+        if match is None:
             return ""
-        self.position = found.end()
-        return found[0]
+        self.position = match.end()
+        return match[0]
 
     def literal(self, text: str) -> None:
         for character in text:
@@ -340,15 +340,15 @@ def _error(text: str) -> ExpressionError:
 
 def _joined(tokens: list[Token | None]) -> list[Token]:
     """Merge adjacent text tokens and drop comments."""
-    found: list[Token] = []
+    merged: list[Token] = []
     for token in tokens:
         if token is None or token[0] in "!=":
             continue
-        if token[0] == "text" and found and found[-1][0] == "text":
-            found[-1] = ("text", found[-1][1] + token[1])
+        if token[0] == "text" and merged and merged[-1][0] == "text":
+            merged[-1] = ("text", merged[-1][1] + token[1])
         else:
-            found.append(token)
-    return found
+            merged.append(token)
+    return merged
 
 
 def tokenize(text: str) -> list[Token]:

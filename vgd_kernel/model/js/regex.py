@@ -158,8 +158,10 @@ def compile_regex(
         pattern = translate(source, several_lines=several_lines)
         return _compiled(pattern, re.IGNORECASE if ignore_case else 0)
     except (re.error, OverflowError, RecursionError) as error:
-        said = error.msg if isinstance(error, re.error) else str(error)
-        reason = next((text for start, text in _REASONS.items() if said.startswith(start)), said)
+        message = error.msg if isinstance(error, re.error) else str(error)
+        reason = next(
+            (text for start, text in _REASONS.items() if message.startswith(start)), message
+        )
         raise ThrownError(
             f"Invalid regular expression: /{source}/{'i' if ignore_case else ''}{flags}: {reason}",
             kind="SyntaxError",
@@ -180,10 +182,10 @@ def _compiled(pattern: str, flags: int) -> re.Pattern[str]:
     import regex  # only such patterns need it
 
     try:
-        found: re.Pattern[str] = regex.compile(pattern, flags)
+        compiled: re.Pattern[str] = regex.compile(pattern, flags)
     except regex.error as error:
         raise re.error(str(error)) from None
-    return found
+    return compiled
 
 
 def replacer(text: str) -> Callable[[re.Match[str]], str]:

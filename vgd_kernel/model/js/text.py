@@ -64,8 +64,8 @@ def from_base64(text: str) -> bytes:
     >>> from_base64("aGk"), from_base64("a-_b="), from_base64("!!x")
     (b'hi', b'k\xef\xdb', b'')
     """
-    found = _NO_BASE64.sub("", text.partition("=")[0].replace("-", "+").replace("_", "/"))
-    return b64decode(found[: len(found) - (len(found) % 4 == 1)] + "==")
+    digits = _NO_BASE64.sub("", text.partition("=")[0].replace("-", "+").replace("_", "/"))
+    return b64decode(digits[: len(digits) - (len(digits) % 4 == 1)] + "==")
 
 
 def readable(data: bytes) -> str | None:

@@ -25,7 +25,7 @@ from vgd_kernel.model.js.kinds import BigInt, ObjectValue, SymbolValue
 from vgd_kernel.model.js.order import in_order
 from vgd_kernel.model.js.text import from_code_units
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.table_values import own_list, own_value
+from vgd_kernel.model.table_values import native_list, native_value
 
 TypeName = Literal[
     "undefined", "object", "boolean", "number", "bigint", "string", "symbol", "function"
@@ -49,7 +49,7 @@ def truthy(value: Any) -> bool:
         return bool(value)
     if isinstance(value, float):
         return value != 0 and not math.isnan(value)
-    own = own_value(value)
+    own = native_value(value)
     return own is value or truthy(own)
 
 
@@ -68,7 +68,7 @@ def type_name(value: Any) -> TypeName:
         return "string"
     if isinstance(value, SymbolValue):
         return "symbol"
-    if (own := own_value(value)) is not value:
+    if (own := native_value(value)) is not value:
         return type_name(own)
     return "function" if callable(value) and not isinstance(value, type) else "object"
 
@@ -97,7 +97,7 @@ def to_number(value: Any) -> int | float:
         return int(bool(value))
     if isinstance(value, (int, float)):
         return value
-    if not isinstance(value, str) and (own := own_value(value)) is not value:
+    if not isinstance(value, str) and (own := native_value(value)) is not value:
         return to_number(own)
     if isinstance(value, datetime.datetime):
         return to_milliseconds(value)
@@ -175,7 +175,7 @@ def to_text(value: Any) -> str:
         return ",".join(
             "" if item is None or item is UNDEFINED else to_text(item) for item in value
         )
-    if (own := own_value(value)) is not value:
+    if (own := native_value(value)) is not value:
         return to_text(own)
     if isinstance(value, datetime.datetime):
         local = value.astimezone()
@@ -216,7 +216,7 @@ def _careful_json(value: Any, indent: int | None = None) -> str:
     try:
         text.encode()
     except UnicodeEncodeError:  # escape lone surrogates (ECMA-262, QuoteJSONString)
-        text = _HALF.sub(lambda found: f"\\u{ord(found[0]):04x}", from_code_units(text))
+        text = _HALF.sub(lambda match: f"\\u{ord(match[0]):04x}", from_code_units(text))
     return _MARKED_NUMBER.sub(r"\1", text) if _MARK in text else text
 
 
@@ -250,7 +250,7 @@ def _plain(value: Any, depth: int) -> Any:
         return [_plain(item, depth + 1) for item in value]
     if isinstance(value, _BINARY):
         return {"type": "Buffer", "data": list(bytes(value))}
-    if (own := own_value(value)) is not value:
+    if (own := native_value(value)) is not value:
         return _plain(own, depth)
     if isinstance(value, datetime.datetime):
         return to_iso(value)
@@ -260,7 +260,7 @@ def _plain(value: Any, depth: int) -> Any:
         return str(value)
     if isinstance(value, datetime.timedelta):
         return _plain(value.total_seconds(), depth)
-    if (items := own_list(value)) is not value:
+    if (items := native_list(value)) is not value:
         return _plain(items, depth)
     return {} if value is not UNDEFINED else None
 
@@ -269,7 +269,7 @@ def _primitive(value: Any) -> Any:
     """Return the primitive that a value is compared as. Objects become strings."""
     if value is None or value is UNDEFINED or isinstance(value, (bool, int, float, str)):
         return value
-    own = own_value(value)
+    own = native_value(value)
     return to_text(value) if own is value else _primitive(own)
 
 
@@ -277,7 +277,7 @@ def _ordered(value: Any) -> Any:
     """Return the primitive that a value is ordered by. Dates become milliseconds."""
     if isinstance(value, (int, float, str)):
         return value
-    own = own_value(value)
+    own = native_value(value)
     return to_milliseconds(own) if isinstance(own, datetime.datetime) else _primitive(own)
 
 
@@ -296,7 +296,7 @@ def loose_equal(left: Any, right: Any) -> bool:
         return left == right
     simple = (isinstance(left, (bool, int, float, str)), isinstance(right, (bool, int, float, str)))
     if not any(simple):
-        own = own_value(left), own_value(right)
+        own = native_value(left), native_value(right)
         return left is right if own[0] is left and own[1] is right else loose_equal(*own)
     first, second = _primitive(left), _primitive(right)
     if isinstance(first, str) and isinstance(second, str):

@@ -90,7 +90,7 @@ class FieldDifference:
         return {"field": self.field, **present, **lines}
 
 
-LONGEST_TOLD = 120
+MAX_SHOWN_CHARS = 120
 """The number of characters of a value that one line shows."""
 
 
@@ -123,11 +123,11 @@ class EntryDifference:
         signs = {"added": "+", "removed": "-", "changed": "~", "moved": ">"}
         name, type = self.names.of(self.id), self.names.in_field("type", self.type)
         head = f"{signs[self.kind]} {name if name.split(' (')[0] == type else f'{type} {name}'}"
-        lines = [line for field in self.fields for line in _tell(field, self.names)]
+        lines = [line for field in self.fields for line in _field_lines(field, self.names)]
         return "\n    ".join([head, *lines])
 
 
-def _tell(field: FieldDifference, names: EntryNames) -> list[str]:
+def _field_lines(field: FieldDifference, names: EntryNames) -> list[str]:
     if field.lines:
         changed = [f"  {sign} {line}" for sign, line in field.lines if sign != " "]
         return [f"{field.field}:", *changed]
@@ -138,7 +138,7 @@ def _tell(field: FieldDifference, names: EntryNames) -> list[str]:
 def _short(value: Any) -> str:
     """Return a value for a line of a terminal; `to_json` has all of it."""
     text = repr(value)
-    return text if len(text) <= LONGEST_TOLD else f"{text[: LONGEST_TOLD - 3]}..."
+    return text if len(text) <= MAX_SHOWN_CHARS else f"{text[: MAX_SHOWN_CHARS - 3]}..."
 
 
 def differences(
@@ -150,17 +150,17 @@ def differences(
     """
     old = {entry["id"]: entry for entry in before}
     new = {entry["id"]: entry for entry in after}
-    found = [_entry_difference(old.get(id), entry) for id, entry in new.items()]
-    gone = [_told(entry, "removed") for id, entry in old.items() if id not in new]
+    changes = [_entry_difference(old.get(id), entry) for id, entry in new.items()]
+    gone = [_difference(entry, "removed") for id, entry in old.items() if id not in new]
     names = EntryNames(old | new)
-    return [replace(each, names=names) for each in (*filter(None, found), *gone)]
+    return [replace(each, names=names) for each in (*filter(None, changes), *gone)]
 
 
 def _entry_difference(
     before: Mapping[str, Any] | None, after: Mapping[str, Any]
 ) -> EntryDifference | None:
     if before is None:
-        return _told(after, "added")
+        return _difference(after, "added")
     if before is after:
         return None
     keys = canonical_entry({**before, **after})
@@ -172,10 +172,10 @@ def _entry_difference(
     if not fields:
         return None
     moved = all(field.field in _PLACES for field in fields)
-    return _told(after, "moved" if moved else "changed", fields)
+    return _difference(after, "moved" if moved else "changed", fields)
 
 
-def _told(
+def _difference(
     entry: Mapping[str, Any], kind: Kind, fields: tuple[FieldDifference, ...] = ()
 ) -> EntryDifference:
     name = _own_name(entry) or entry["type"]

@@ -182,8 +182,8 @@ def _merge_wires(base: list[Any], ours: list[Any], theirs: list[Any]) -> list[An
 
 
 def _merge_ids(base: list[Any], ours: list[Any], theirs: list[Any]) -> list[Any]:
-    kept = [id for id in ours if id in theirs or id not in base]
-    return kept + [id for id in theirs if id not in base and id not in ours]
+    retained = [id for id in ours if id in theirs or id not in base]
+    return retained + [id for id in theirs if id not in base and id not in ours]
 
 
 def _own(entry: Mapping[str, Any]) -> dict[str, Any]:

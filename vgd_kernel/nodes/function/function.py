@@ -12,7 +12,7 @@ from vgd_kernel.model import Context, Node, NodeSpec, OutputsFrom, Receive, code
 from vgd_kernel.model.code_paths import python_paths
 from vgd_kernel.model.confinement import policy_of, sandbox_field
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.fields import Item, NumberText, Text, checked, doubt, field, number
+from vgd_kernel.model.fields import Item, NumberText, Text, checked, field, field_warning, number
 from vgd_kernel.model.folders import Input
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
@@ -119,7 +119,7 @@ class Function(Node):
     @checked
     def _check_libs(self) -> Function:
         if wrong := unloadable(self.libs):
-            raise doubt(f"libs: {wrong}")
+            raise field_warning(f"libs: {wrong}")
         return self
 
     @model_validator(mode="after")

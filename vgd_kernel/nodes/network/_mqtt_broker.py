@@ -28,9 +28,9 @@ from vgd_kernel.model.mqtt import (
 )
 from vgd_kernel.model.mqtt_topics import matcher
 from vgd_kernel.model.network import NetworkTimes
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.tls import as_usual
+from vgd_kernel.model.tls import relax_x509_checks
 from vgd_kernel.nodes.network._mqtt_ids import KEY as IDS_KEY
 from vgd_kernel.nodes.network._mqtt_ids import DeliveryIds
 from vgd_kernel.nodes.network._mqtt_values import (
@@ -57,7 +57,7 @@ CLOSE_MESSAGE_LIMIT_S = 1.0
 MOST_IDENTIFIER = 268_435_455
 """The highest subscription identifier of MQTT 5 (3.8.2.1.2)."""
 
-_TOPICS_KEY = f"{LASTING}mqtt-topics"
+_TOPICS_KEY = f"{DURABLE_PREFIX}mqtt-topics"
 """In the state: the topics that a persistent session is subscribed to."""
 
 _RESTARTING = ""
@@ -539,7 +539,7 @@ def _tls(values: Mapping[str, Any], scheme: str, config: Any) -> ssl.SSLContext 
         return context
     if scheme not in ("mqtts", "ssl", "tls", "wss"):
         return None
-    context = as_usual(ssl.create_default_context())
+    context = relax_x509_checks(ssl.create_default_context())
     if not _is_true(values.get("verifyservercert")):
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE

@@ -12,9 +12,9 @@ from typing import Any
 
 from vgd_kernel.model.holding import derived_id
 from vgd_kernel.model.mqtt import MqttMessage
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 
-KEY = f"{LASTING}mqtt-session"
+KEY = f"{DURABLE_PREFIX}mqtt-session"
 
 PACKET_IDS = 65_535
 

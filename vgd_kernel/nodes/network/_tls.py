@@ -13,7 +13,7 @@ from typing import Any
 
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.tls import as_usual
+from vgd_kernel.model.tls import relax_x509_checks
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,7 @@ class Material:
             FlowError: A certificate or key cannot be read.
         """
         authorities = self.authorities.decode("latin-1") if self.authorities else None
-        context = as_usual(ssl.create_default_context(cadata=authorities))
+        context = relax_x509_checks(ssl.create_default_context(cadata=authorities))
         if not self.verify:
             context.check_hostname = False
             context.verify_mode = ssl.CERT_NONE
@@ -55,7 +55,7 @@ class Material:
         Raises:
             FlowError: A certificate or key cannot be read.
         """
-        return self._filled(as_usual(ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)))
+        return self._filled(relax_x509_checks(ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)))
 
     def _filled(self, context: ssl.SSLContext) -> ssl.SSLContext:
         if self.protocol:

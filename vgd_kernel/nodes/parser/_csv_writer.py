@@ -9,7 +9,7 @@ from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.js.values import called_text, ensured_text, own_keys, to_text, type_name
 from vgd_kernel.model.paths import read
-from vgd_kernel.model.table_values import own_rows
+from vgd_kernel.model.table_values import native_rows
 from vgd_kernel.nodes.parser._csv_reading import (
     Cell,
     CsvOptions,
@@ -88,7 +88,7 @@ class LegacyWriter(_Names):
         names, separator, lines = self._names, self._options.separator, list[str]()
         if not (continues and self._nameless):
             names.reset()
-        msg["payload"] = own_rows(msg["payload"])
+        msg["payload"] = native_rows(msg["payload"])
         if not isinstance(msg["payload"], list):
             msg["payload"] = [msg["payload"]]
         if self._needs_header():
@@ -165,7 +165,7 @@ class RfcWriter(_Names):
 
     def write(self, msg: Message, *, continues: bool) -> None:
         """Put the lines and the column names of a message's payload into the message."""
-        value, lines = own_rows(msg["payload"]), list[str]()
+        value, lines = native_rows(msg["payload"]), list[str]()
         rows = value if isinstance(value, list) else [value]
         lists = bool(rows) and isinstance(rows[0], list)
         if rows and type_name(rows[0]) != "object":

@@ -14,7 +14,7 @@ from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.js.order import in_order
 from vgd_kernel.model.js.values import number_text, to_iso, to_text
-from vgd_kernel.model.table_values import own_list, own_value
+from vgd_kernel.model.table_values import native_list, native_value
 
 _NO_TEXT = re.compile(
     r"""~|null|Null|NULL|true|True|TRUE|false|False|FALSE|<<
@@ -85,7 +85,7 @@ class _Writer:
             value = bytes(value.values())
         if isinstance(value, ErrorValue):
             raise _undumpable("[object Error]")
-        value = own_list(own_value(value))
+        value = native_list(native_value(value))
         if not isinstance(value, (Mapping, list, tuple)):
             return _scalar(value, level)
         mark = ""

@@ -28,7 +28,7 @@ from vgd_kernel.model.js.text import code_units, from_code_units
 from vgd_kernel.model.js.values import parse_float, type_name
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.table_values import own_list
+from vgd_kernel.model.table_values import native_list
 from vgd_kernel.model.typed import compile_input, compile_target, parse_json, to_buffer
 from vgd_kernel.nodes.sequence._parts import unescape
 
@@ -163,7 +163,7 @@ class Split(Node):
         )
 
         def receive(msg: Message) -> None:
-            value = own_list(get(msg))
+            value = native_list(get(msg))
             if value is UNDEFINED:
                 return
             msg["parts"] = {"parts": msg["parts"]} if "parts" in msg else {}

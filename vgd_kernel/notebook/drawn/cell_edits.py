@@ -7,7 +7,7 @@ from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, takewhile
 from typing import Any, NamedTuple, TypeGuard
 
-from vgd_kernel.model.builder.calls import Call, Reference, arguments_of, call_of
+from vgd_kernel.model.builder.calls import Call, OutputRef, arguments_of, call_of
 from vgd_kernel.model.builder.names import method_of_type
 from vgd_kernel.model.builder.symbols import call_code, chain_code, literal
 from vgd_kernel.model.flow import Entry
@@ -206,7 +206,7 @@ class _Writer:
         """Add the line that makes an entry, or continue the last one; return its chain."""
         registry, variable = self.reading.flow.registry, self.reading.variable
         method = method_of_type(registry, entry["type"])
-        senders = [Reference(*wire[:2])] if wire else []
+        senders = [OutputRef(*wire[:2])] if wire else []
         call = call_of(entry, method, built, registry, senders) if method else None
         if call is None:  # a tab, a group, an invalid node or a type that is not installed
             fields = {key: value for key, value in entry.items() if key != "type"}

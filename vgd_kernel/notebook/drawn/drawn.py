@@ -17,13 +17,13 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal
 
-from vgd_kernel.model.changing import changing
+from vgd_kernel.model.changing import document_lock
 from vgd_kernel.model.errors import FlowError, PlatformError, UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument
 from vgd_kernel.model.literal_secrets import literals_in, replace_literals
 from vgd_kernel.model.revisions.difference import MISSING
 from vgd_kernel.model.revisions.merging import Conflict
-from vgd_kernel.model.secrecy import SHOWN
+from vgd_kernel.model.secrecy import REDACTED
 from vgd_kernel.model.secretless import without_secrets
 from vgd_kernel.notebook.drawn.edits import (
     Edit,
@@ -84,7 +84,7 @@ class Drawn:
 
     # What is seen
 
-    @changing
+    @document_lock
     def settle(self) -> None:
         """Make the flow what the code builds with the edits in it."""
         if self.keeping.error:
@@ -152,7 +152,7 @@ class Drawn:
         except UnknownNodeError:
             return name
 
-    @changing
+    @document_lock
     def bring_back(self, id: str) -> None:
         """Let the code find a node that was deleted on the canvas."""
         if id in self.code and id not in self.flow and not self._own_change:
@@ -160,7 +160,7 @@ class Drawn:
             with self._changing_itself():
                 self.flow.insert(self.code.entry(id))
 
-    @changing
+    @document_lock
     def say(self, id: str, fields: Mapping[str, Any]) -> None:
         """Take down what the code sets, also where the canvas has the same value already."""
         if self._own_change or self._by_hand or id not in self.code:
@@ -178,7 +178,7 @@ class Drawn:
 
     # What a person says
 
-    @changing
+    @document_lock
     def decide(self, side: Literal["canvas", "code"], node: str = "") -> None:
         """Answer what is open.
 
@@ -195,21 +195,21 @@ class Drawn:
         self._stale = True
         self.settle()
 
-    @changing
+    @document_lock
     def drop(self) -> None:
         """Forget the edits: the flow is what the code builds."""
         self.edits, self._old, self._stale = {}, [], True
         self.keeping.forget()
         self.settle()
 
-    @changing
+    @document_lock
     def use(self, source: str) -> None:
         """Take the edits of a source, if it is unclear which ones belong to the notebook."""
         if self.keeping.question:
             self.rejoin(self.keeping.choose(source))
             self.settle()
 
-    @changing
+    @document_lock
     def adopt(self) -> None:
         """Take what was drawn for what the code builds from now on: it stands in the code."""
         with self._changing_itself():
@@ -297,7 +297,7 @@ class Drawn:
                 "A secret entered on the canvas was not saved: %s", error
             )
             return replace_literals(
-                fields, kind, lambda _, text: text if text in of_code else SHOWN
+                fields, kind, lambda _, text: text if text in of_code else REDACTED
             )
 
     def _type(self, id: str) -> str:
@@ -305,7 +305,7 @@ class Drawn:
             (str(each.entry(id)["type"]) for each in (self.code, self.flow) if id in each), ""
         )
 
-    @changing
+    @document_lock
     def take(self, sheet: Sheet) -> None:
         """Begin with stored edits."""
         ids = {mark.id: _OLD + mark.id for mark in sheet.marks}
@@ -313,7 +313,7 @@ class Drawn:
         self.edits = moved(sheet.edits, ids, {})
         self._seen, self._stale = set(), True
 
-    @changing
+    @document_lock
     def rejoin(self, sheet: Sheet) -> None:
         """Add stored edits that come late; what was drawn in the meantime wins."""
         ours = self.sheet()

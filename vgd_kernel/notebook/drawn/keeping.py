@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
-from vgd_kernel.model.changing import changing
+from vgd_kernel.model.changing import document_lock
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.secretless import without_secrets
 from vgd_kernel.notebook.drawn.alarm import Alarm
@@ -325,7 +325,7 @@ class Keeping:
 
     def flush(self) -> None:
         """Store what is pending, now, and update the canvas."""
-        with changing, self._lock:
+        with document_lock, self._lock:
             if self._changed and self._replaced:
                 self._changed = False
                 self._notice(

@@ -20,9 +20,9 @@ from vgd_kernel.model.confinement_rules import (
     allows_class,
     is_declared,
     kinds_of,
-    overstep_of,
     refusals,
     refused_reach,
+    violation_of,
 )
 from vgd_kernel.model.errors import FlowError, NodeConfigError
 from vgd_kernel.model.flow import Entry
@@ -212,7 +212,7 @@ class Access:
             about = {"node": entry["id"], "type": entry["type"], "name": node.name}
             cls, reach = type(node), node.reach()
             is_code = is_declared(cls) and not kinds_of(cls)  # its paths are guesses from its text
-            kinds = kinds_of(cls) if overstep_of(node, Policy(True, read=(FOLDER,))) else ()
+            kinds = kinds_of(cls) if violation_of(node, Policy(True, read=(FOLDER,))) else ()
             hosts = [address_of(*host) for host in reach.hosts]
             starts = "processes" in kinds and not hosts  # or it asks a server instead
             row = {

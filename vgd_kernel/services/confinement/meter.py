@@ -7,7 +7,7 @@ import time
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.model.confinement import Overstep, Policy, SandboxError
+from vgd_kernel.model.confinement import Policy, SandboxError, Violation
 from vgd_kernel.services.confinement.zygotes import Fork
 
 MOST_THREADS = 64
@@ -23,7 +23,7 @@ INTERPRETER_MIB = 256
 """Resident memory beyond the limit: libraries, and pages shared with the zygote."""
 
 
-def beyond(kind: Overstep, seen: str, setting: str = "") -> SandboxError:
+def beyond(kind: Violation, seen: str, setting: str = "") -> SandboxError:
     """Return the error of a worker that was killed at a limit."""
     action = (
         f"Change the code, or increase the sandbox's {setting}." if setting else "Change the code."

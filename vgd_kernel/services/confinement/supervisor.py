@@ -16,7 +16,7 @@ from itertools import count
 from typing import Any, get_args
 from weakref import WeakValueDictionary
 
-from vgd_kernel.model.confinement import CodeError, Overstep, Policy, SandboxError
+from vgd_kernel.model.confinement import CodeError, Policy, SandboxError, Violation
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.model.pipeline import Ticket
@@ -63,7 +63,7 @@ class Promise:
 
 def error_of(failure: Mapping[str, Any]) -> FlowError:
     """Return the error that a worker has described."""
-    if failure.get("kind") in get_args(Overstep):
+    if failure.get("kind") in get_args(Violation):
         return SandboxError(str(failure["error"]), failure["kind"])
     return CodeError(str(failure["error"]), str(failure.get("stack", "")))
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.table_values import own_value
+from vgd_kernel.model.table_values import native_value
 
 Encode = Callable[[Any], bytes]
 Decode = Callable[[bytes], Any]
@@ -76,7 +76,7 @@ def extend(value: Any, encode: Encode = encode) -> Any:
         return msgpack.ExtType(code, write(value, encode))
     if isinstance(value, (bytearray, memoryview)):
         return bytes(value)
-    if (own := own_value(value, zone=None)) is not value:
+    if (own := native_value(value, zone=None)) is not value:
         return extend(own, encode) if type(own) in _WRITERS else own
     kind = type(value)
     plain = next((made for made in _BASES if issubclass(kind, made)), None)

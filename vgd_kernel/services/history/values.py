@@ -14,7 +14,7 @@ from vgd_kernel.model.deferred import NOT_STORED, is_deferred
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.pins import is_per_call
-from vgd_kernel.model.secrecy import SHOWN, redact
+from vgd_kernel.model.secrecy import REDACTED, redact
 from vgd_kernel.model.serialise import MAX_DEPTH, from_jsonable, to_jsonable
 from vgd_kernel.model.trace_context import TRACE_KEY
 from vgd_kernel.services import lossless
@@ -68,7 +68,7 @@ def _approximate(value: Any, depth: int) -> Any:
         return redact(str(value))
     if isinstance(value, (bytes, bytearray, memoryview)):
         text = bytes(value).decode("utf-8", "replace")
-        return lossless.write(bytes(value)) if redact(text) == text else SHOWN
+        return lossless.write(bytes(value)) if redact(text) == text else REDACTED
     if depth > MAX_DEPTH // 10:
         return "…"
     try:

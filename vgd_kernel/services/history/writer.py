@@ -24,7 +24,7 @@ from vgd_kernel.engine import NodeCounters, Run, RunOptions
 from vgd_kernel.engine.node_recorder import NodeRecorder, RunRecord
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.history import HistoryLimits, history_limits
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.history.graph import Graph, storable
 from vgd_kernel.services.history.indexing import Indexer, RunState
@@ -168,7 +168,11 @@ class _Entry:
                 if store.backend is None
             }
             self._states = {
-                id: {key: value for key, value in state.items() if not str(key).startswith(LASTING)}
+                id: {
+                    key: value
+                    for key, value in state.items()
+                    if not str(key).startswith(DURABLE_PREFIX)
+                }
                 for id, state in self._run.contexts.states.items()
             }
             if untap:

@@ -12,7 +12,7 @@ from itertools import islice
 from typing import Any, Protocol
 
 from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.confinement_rules import refuse_overstep
+from vgd_kernel.model.confinement_rules import check_allowed
 from vgd_kernel.model.drawing import draw
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
@@ -101,7 +101,7 @@ def choice_questions(
             raise FlowError(f"Unknown node type {entry['type']!r}. Choose one from the palette.")
         need_libraries(cls.spec, entry["id"])
         node = cls.load(entry)
-        refuse_overstep(node, services().get(Policy, TRUSTED))
+        check_allowed(node, services().get(Policy, TRUSTED))
         return node
 
     async def choices(

@@ -17,9 +17,9 @@ from urllib.parse import quote, urljoin, urlsplit
 from vgd_kernel.model.errors import RequestError
 from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.model.js.system_errors import certificate_fault
-from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.network import HttpAnswer, HttpCall, MessageSocket, SocketCall
-from vgd_kernel.model.tls import as_usual
+from vgd_kernel.model.tls import relax_x509_checks
 from vgd_kernel.model.well_formed import well_formed
 from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.system.http import read_limited
@@ -52,7 +52,7 @@ _TRIED = re.compile(r"Connect call failed \('([^']+)', (\d+)")
 
 
 async def _loaded() -> None:
-    if (loading := load_beside("aiohttp")).is_alive():
+    if (loading := import_in_background("aiohttp")).is_alive():
         await asyncio.to_thread(loading.join)
     if not _usual_tls.cache_info().currsize:
         await asyncio.to_thread(_usual_tls)
@@ -61,7 +61,7 @@ async def _loaded() -> None:
 @cache
 def _usual_tls() -> ssl.SSLContext:
     """Return whom requests without a TLS configuration trust: one context, as it takes 30 ms."""
-    return as_usual(ssl.create_default_context())
+    return relax_x509_checks(ssl.create_default_context())
 
 
 @cache
@@ -93,7 +93,7 @@ class AiohttpClient:
 
     def session(self, guard: Guard = NO_GUARD) -> AiohttpSession:
         """Return connections of one's own; close them in the end."""
-        load_beside("aiohttp")
+        import_in_background("aiohttp")
         return AiohttpSession(self._user_agent, guard)
 
 

@@ -26,7 +26,7 @@ from vgd_kernel.model.js.kinds import BigInt, FunctionValue, Lent, ObjectValue, 
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpRequest
-from vgd_kernel.model.table_values import own_value
+from vgd_kernel.model.table_values import native_value
 
 MAX_DEPTH = 200
 """Levels of nesting; Python's stack has room for this walk, Node.js's for many more."""
@@ -276,7 +276,7 @@ def _atom(value: Any) -> Any:
         return msgpack.ExtType(Atom.UNDEFINED, b"")
     if isinstance(value, (dict, list)):
         return NotImplemented
-    if (own := own_value(value)) is not value:
+    if (own := native_value(value)) is not value:
         return _atom(own)
     if isinstance(value, datetime.datetime):
         aware = value if value.tzinfo else value.astimezone()

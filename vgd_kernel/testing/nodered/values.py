@@ -46,7 +46,7 @@ def encode(value: Any, path: tuple[Any, ...] = ()) -> Any:
     if isinstance(value, datetime.datetime):
         return {"$t": "date", "v": to_iso(value)}
     if isinstance(value, ErrorValue):
-        return {"$t": "error", **value.told()}
+        return {"$t": "error", **value.summary()}
     if isinstance(value, BaseException):
         return {"$t": "error", "name": type(value).__name__, "message": str(value)}
     if isinstance(value, (list, tuple)):

@@ -9,7 +9,7 @@ import pytest
 from vgd_kernel.features.tables.nodes import _frames
 from vgd_kernel.features.tables.nodes._frames import rows_of, to_frame
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.table_values import own_rows
+from vgd_kernel.model.table_values import native_rows
 from vgd_kernel.testing import NodeOutcome
 
 Play = Callable[..., NodeOutcome]
@@ -51,14 +51,14 @@ def test_messages_are_collected_until_the_table_is_full(
 
 def test_rows_that_come_one_by_one_are_as_those_of_a_table() -> None:
     row = {"a": 1, "b": math.nan, "c": None, "d": "x", 5: True, "e": 1.5}
-    assert rows_of(row) == own_rows(to_frame(row))
+    assert rows_of(row) == native_rows(to_frame(row))
     assert rows_of({"a": [1, 2]}) == [{"a": 1}, {"a": 2}]
 
 
 def test_many_rows_are_collected_without_a_table_for_each(
     play: Play, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.delattr(_frames, "own_rows")  # which takes the rows out of a table
+    monkeypatch.delattr(_frames, "native_rows")  # which takes the rows out of a table
     msgs = [{"payload": {"n": number}} for number in range(100)]
     out = play("dataframe", {"mode": "collect", "count": "100"}, *msgs).outputs[0]
     assert out[0]["payload"]["n"].sum() == 4950

@@ -7,7 +7,7 @@ from vgd_kernel import Flow
 from vgd_kernel.features.tables.nodes.join_tables import MAX_WAITING, JoinTables, Pairing
 from vgd_kernel.features.tables.preview import Arrival, FieldError
 from vgd_kernel.model.errors import QueueFullError
-from vgd_kernel.model.table_values import own_cell
+from vgd_kernel.model.table_values import native_cell
 
 ORDERS = pd.DataFrame({"shop": ["a", "b", None, "a"], "n": [1, 2, 3, 4]})
 SHOPS = pd.DataFrame({"code": ["a", "c", None], "n": [10, 30, 40]})
@@ -15,7 +15,7 @@ KEYS = [{"column": "shop", "other": "code"}]
 
 
 def rows(frame):
-    return [tuple(map(own_cell, row)) for row in frame.itertuples(index=False)]
+    return [tuple(map(native_cell, row)) for row in frame.itertuples(index=False)]
 
 
 MATCHES = [("a", 1, 10), ("a", 4, 10)]

@@ -28,7 +28,7 @@ from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.confinement import Policy, SandboxError
-from vgd_kernel.model.confinement_rules import refuse_overstep
+from vgd_kernel.model.confinement_rules import check_allowed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.testing.clock import VirtualClock
 
@@ -143,9 +143,9 @@ def test_the_form_gets_the_guesses() -> None:
 @pytest.mark.parametrize("node", [ReadTable(), WriteTable(), Report(path="/tmp/page")])
 def test_a_confined_flow_has_no_files_unless_the_type_is_allowed(node: Any) -> None:
     with pytest.raises(SandboxError, match="accesses local files"):
-        refuse_overstep(node, Policy(confined=True))
-    refuse_overstep(node, Policy(confined=True, nodes=(node.spec.type,)))
-    refuse_overstep(Report(title="../x"), Policy(confined=True))
+        check_allowed(node, Policy(confined=True))
+    check_allowed(node, Policy(confined=True, nodes=(node.spec.type,)))
+    check_allowed(Report(title="../x"), Policy(confined=True))
 
 
 def store(frame: pd.DataFrame, name: str, **style: Any) -> None:

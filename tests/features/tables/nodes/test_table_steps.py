@@ -7,7 +7,7 @@ import pytest
 from vgd_kernel.features.tables.preview import Arrival, FieldError
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.table_values import own_cell
+from vgd_kernel.model.table_values import native_cell
 from vgd_kernel.testing import run_node
 
 DAYS = ["2024-01-31 09:00", "2024-01-31 23:00", "2024-02-01 00:00", None, "2024-04-07 12:00"]
@@ -46,7 +46,7 @@ def result(type, table, **fields):
 
 
 def cells(column):
-    return [own_cell(cell) for cell in column]
+    return [native_cell(cell) for cell in column]
 
 
 def columns(frame):
@@ -263,7 +263,7 @@ def test_dates_and_texts(sales):
     for fields, value in [
         ({"action": "part", "part": "weekday"}, "Wednesday"),
         ({"action": "part", "part": "week"}, 5),
-        ({"action": "period", "period": "week"}, own_cell(pd.Timestamp("2024-01-29"))),
+        ({"action": "period", "period": "week"}, native_cell(pd.Timestamp("2024-01-29"))),
         ({"action": "write", "format": "%d.%m.%Y"}, "31.01.2024"),
         ({"action": "upper", "column": "city"}, "BONN"),
         ({"action": "replace", "column": "city", "find": "n", "replacement": r"\1"}, r"Bo\1\1"),

@@ -23,7 +23,7 @@ from vgd_kernel.model.mqtt import (
     MqttSubscription,
     Version,
 )
-from vgd_kernel.model.tls import as_usual
+from vgd_kernel.model.tls import relax_x509_checks
 from vgd_kernel.system.rpc import PendingRequests
 
 _FLAG = {"": True, "true": True, "1": True, "false": False, "0": False}
@@ -110,7 +110,7 @@ class MqttConnection:
             tls = (
                 target.tls()
                 if target.tls
-                else as_usual(await asyncio.to_thread(ssl.create_default_context))
+                else relax_x509_checks(await asyncio.to_thread(ssl.create_default_context))
             )
         options = MqttOptions(
             host=parts.hostname or "",

@@ -10,7 +10,7 @@ from pydantic import Field
 from vgd_kernel.features.agents.addresses import Address, AddressError
 from vgd_kernel.features.agents.calls import MEGABYTE, Login, Target
 from vgd_kernel.model import Context, text_field
-from vgd_kernel.model.breaker import Policy
+from vgd_kernel.model.breaker import BreakerPolicy
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked, has_environment
@@ -98,7 +98,7 @@ class TargetConfig(NodeWithCredentials):
         url = self.token_url if self.login == "client" else options.pop("issuer", "")
         secret = self._credentials["secret"]
         login = Login(self.login, name.strip(), secret, url.strip(), self.scopes.strip())
-        policy = Policy(
+        policy = BreakerPolicy(
             timeout_s=self.timeout,
             attempts=self.attempts,
             backoff_s=self.backoff,

@@ -24,7 +24,7 @@ from vgd_kernel.model import Context, Message, NodeSpec, Receive
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.node import config_field
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 from vgd_kernel.model.pieces import TEXT, Pieces
 from vgd_kernel.system.retry import backoff_s
 
@@ -34,7 +34,7 @@ MAX_TASKS = 10_000
 MAX_STREAM_S = 10.0
 """Longest time for which a stream is held open; most tasks end within it."""
 
-_KEY = f"{LASTING}a2a task:"
+_KEY = f"{DURABLE_PREFIX}a2a task:"
 """State key prefix of a task's token; the value has ``id``, ``token``, ``time`` and ``msg``."""
 
 _AT_WORK = ("unspecified", "submitted", "working")

@@ -30,7 +30,7 @@ from vgd_kernel.features.agents.offering.calls import TURN, IncomingCall
 from vgd_kernel.features.agents.offering.context import Offering
 from vgd_kernel.features.agents.offers import PROGRESS
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 from vgd_kernel.model.pieces import TEXT
 
 MAX_FINISHED = 200
@@ -52,7 +52,7 @@ _ENDS_BY_CODE = {
     "ECANCELED": TaskState.TASK_STATE_CANCELED,
     "EDENIED": TaskState.TASK_STATE_REJECTED,
 }
-_KEY = f"{LASTING}task:"
+_KEY = f"{DURABLE_PREFIX}task:"
 
 
 @dataclass(eq=False)

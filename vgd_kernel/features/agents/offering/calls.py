@@ -24,7 +24,7 @@ from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, OfferSetti
 from vgd_kernel.model.context import Context, Timer
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
 from vgd_kernel.model.message import Message, clone_value
-from vgd_kernel.model.people import LASTING, QUESTION, Question
+from vgd_kernel.model.people import DURABLE_PREFIX, QUESTION, Question
 from vgd_kernel.model.pieces import END, TEXT, Piece, piece_of
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.tools import ArgumentError, Tool
@@ -42,7 +42,7 @@ WAIT_S = 30 * 24 * HOUR_S
 
 SWEEP_S = 2.0
 
-_KEY = f"{LASTING}call:"
+_KEY = f"{DURABLE_PREFIX}call:"
 
 
 TURN = "turn"

@@ -9,14 +9,14 @@ from vgd_kernel.engine.snapshot import is_plain
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone_value
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.trace_context import TraceContext
 
 MAX_LETTERS = 10_000
 """Per node: a night of one failure every three seconds. Catch nodes still get the rest."""
 
-_KEY = f"{LASTING}dead letter:"
+_KEY = f"{DURABLE_PREFIX}dead letter:"
 """State key prefix; the value has ``id``, ``time``, ``error``, ``code``, ``call`` and ``msg``."""
 
 

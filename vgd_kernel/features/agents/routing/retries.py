@@ -13,7 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.model.breaker import Policy
+from vgd_kernel.model.breaker import BreakerPolicy
 from vgd_kernel.system.retry import backoff_s
 
 MAX_DELAY_S = 60.0
@@ -30,7 +30,7 @@ class Retries:
         failures: Attempts that count.
     """
 
-    policy: Policy
+    policy: BreakerPolicy
     can_renew: bool = False
     failures: int = 0
 

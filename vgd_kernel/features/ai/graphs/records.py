@@ -15,14 +15,14 @@ from typing import Any, Literal
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 
 Status = Literal["running", "waiting", "failed", "done"]
 
 PAGE_BYTES = 32 * 1024
 """The last page is rewritten at each step: larger pages cost time, smaller ones cost keys."""
 
-_RECORD = f"{LASTING}thread:"
+_RECORD = f"{DURABLE_PREFIX}thread:"
 
 
 @dataclass(slots=True, eq=False)
@@ -158,7 +158,7 @@ class Records:
 
 
 def _page(thread: Thread, number: int) -> str:
-    return f"{LASTING}page:{number}:{thread.id}"
+    return f"{DURABLE_PREFIX}page:{number}:{thread.id}"
 
 
 def _pages(thread: Thread) -> list[str]:

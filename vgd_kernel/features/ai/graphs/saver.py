@@ -26,7 +26,7 @@ from langgraph.store.base import Item, Op, PutOp, Result
 from langgraph.store.memory import InMemoryStore
 
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 
 Append = Callable[[str, bytes], Awaitable[None]]
 """Persists more bytes of a thread's journal."""
@@ -135,7 +135,7 @@ class JournalSaver(SqliteSaver):
 
 # Persists LangGraph's store, the memory that threads share, in the node's state.
 
-_ITEM = f"{LASTING}item:"
+_ITEM = f"{DURABLE_PREFIX}item:"
 
 
 class StateStore(InMemoryStore):

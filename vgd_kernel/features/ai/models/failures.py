@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from vgd_kernel.features.ai.chat_models import ModelError, ModelSettings
-from vgd_kernel.model.secrecy import SHOWN, redact
+from vgd_kernel.model.secrecy import REDACTED, redact
 from vgd_kernel.system.retry import backoff_s, parse_retry_after
 
 TRANSIENT = frozenset({"unreachable", "rate-limit", "server", "cut"})
@@ -224,5 +224,5 @@ def detail(error: BaseException, settings: ModelSettings) -> str:
         error = error.__cause__
     text = redact(" ".join(str(text or error).split()) or type(error).__name__)
     for secret in filter(None, (settings.key, settings.aws_secret, *settings.headers.values())):
-        text = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", SHOWN, text)
+        text = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", REDACTED, text)
     return text

@@ -29,13 +29,13 @@ from vgd_kernel.features.ai.nodes._chat_uploads import Uploads, passages_of
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.folders import absolute_file, own_file
-from vgd_kernel.model.people import MOST_ANSWER_CHARS, QUESTION
+from vgd_kernel.model.folders import absolute_file, default_file
+from vgd_kernel.model.people import MAX_ANSWER_CHARS, QUESTION
 from vgd_kernel.model.pieces import ERROR, TEXT, Piece
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import Workplace, Workplaces
 from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.model.witness import witnessing
+from vgd_kernel.model.witness import observer_context
 
 ResultT = TypeVar("ResultT")
 
@@ -92,7 +92,7 @@ class Conversations:
         self._file = (
             absolute_file(ctx.service, config.file, "append")
             if config.file
-            else own_file(ctx.service, f"{tab}.chats.sqlite", "append")
+            else default_file(ctx.service, f"{tab}.chats.sqlite", "append")
         )
         self._place: Workplace[ChatStore] | None = None
         self._is_closing = False
@@ -229,7 +229,7 @@ class Conversations:
         reached, ahead = {ctx.id}, [ctx.id]
         while ahead:
             for id, config in ctx.receivers(ahead.pop()):
-                if failure := witnessing(ctx).failure(id):
+                if failure := observer_context(ctx).failure(id):
                     failures.append(failure)
                 elif builtin_type(config) in _ANSWERING:
                     return ""
@@ -240,7 +240,7 @@ class Conversations:
 
     async def forget(self, conversation: str) -> None:
         """Make the models and graphs of this process forget a conversation."""
-        ctx = witnessing(self.ctx)
+        ctx = observer_context(self.ctx)
         configs = ctx.configs()
         for node, forget in ctx.offered("forget").items():
             if node in configs and configs[node].spec.category == "ai":
@@ -294,14 +294,17 @@ class OpenTurn:
         self._save = save
         self._timeout_s = timeout_s
         self._streams = streams
-        self._configs = witnessing(ctx).configs()
+        self._configs = observer_context(ctx).configs()
         self._steps = StepRecorder(turn.steps, self._configs)
         self._stream = self._error = ""
         self._usage_before: dict[str, Any] = {}
         self._changed = asyncio.Event()
         self._timer: Timer | None = None
         self._since_s = ctx.now()
-        self._forget = (ctx.follow(turn.id, self._on_chunk), witnessing(ctx).witness(turn.id, self))
+        self._forget = (
+            ctx.follow(turn.id, self._on_chunk),
+            observer_context(ctx).observe_streams(turn.id, self),
+        )
         self._touch()
 
     async def change_after(self, revision: int, wait_s: float) -> None:
@@ -375,7 +378,7 @@ class OpenTurn:
             {
                 "id": question["id"],
                 "text": detail_text(question["text"]),
-                "details": detail_text(details, MOST_ANSWER_CHARS) if is_news else "",
+                "details": detail_text(details, MAX_ANSWER_CHARS) if is_news else "",
                 "choices": list(question["choices"]),
                 "answer": None,
             }

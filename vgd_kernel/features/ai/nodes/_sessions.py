@@ -15,7 +15,7 @@ from weakref import WeakValueDictionary
 from vgd_kernel.features.ai.chat_models import Turn
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.people import LASTING
+from vgd_kernel.model.people import DURABLE_PREFIX
 from vgd_kernel.model.tool_context import own_session
 
 MAX_SESSIONS = 1_000
@@ -26,7 +26,7 @@ MAX_CHARACTERS = 400_000
 
 MAX_ID_LENGTH = 200
 
-_KEY = f"{LASTING}session:"
+_KEY = f"{DURABLE_PREFIX}session:"
 
 
 @dataclass(frozen=True, slots=True)

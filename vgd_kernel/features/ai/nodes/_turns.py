@@ -14,7 +14,7 @@ from vgd_kernel.features.ai.chat_models import Turn
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.table_values import own_list
+from vgd_kernel.model.table_values import native_list
 from vgd_kernel.model.tools import ToolResult
 from vgd_kernel.system.encodings import marked_encoding
 
@@ -49,7 +49,7 @@ def as_text(value: Any) -> str:
             ) from None
     if hasattr(value, "model_dump"):
         value = value.model_dump()
-    return as_text(json.dumps(to_jsonable(own_list(value)), ensure_ascii=False))
+    return as_text(json.dumps(to_jsonable(native_list(value)), ensure_ascii=False))
 
 
 def system_turns(*parts: Any) -> list[Turn]:

@@ -31,7 +31,7 @@ from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.people import LASTING, QUESTION, Question
+from vgd_kernel.model.people import DURABLE_PREFIX, QUESTION, Question
 from vgd_kernel.model.pieces import Pieces
 from vgd_kernel.model.schemas import (
     Property,
@@ -52,7 +52,7 @@ from vgd_kernel.model.tools import ArgumentError, Tool, tools_of
 from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.system.tasks import cancel_and_wait
 
-_APPROVED = f"{LASTING}approved:"
+_APPROVED = f"{DURABLE_PREFIX}approved:"
 """State key prefix of a question's ID; the value is the `Outcome` of the approved call."""
 
 Call = dict[str, Any]

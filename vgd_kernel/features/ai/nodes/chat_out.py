@@ -9,7 +9,7 @@ from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.pieces import END, piece_of
 from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.model.witness import witnessing
+from vgd_kernel.model.witness import observer_context
 
 
 class ChatOut(Node):
@@ -42,7 +42,7 @@ class ChatOut(Node):
             mark, id = msg.get("chat"), str(msg.get("_msgid", ""))
             if isinstance(mark, Mapping) and mark.keys() == {"node", "turn"}:
                 return str(mark["node"]), str(mark["turn"])
-            for node, config in witnessing(ctx).configs().items():
+            for node, config in observer_context(ctx).configs().items():
                 chat = ctx.shared(node) if builtin_type(config) == "chat in" else None
                 if chat is not None and id in chat.answering:
                     return node, id

@@ -23,7 +23,7 @@ from vgd_kernel.features.edge.table_model import DEFAULT_TABLE
 from vgd_kernel.model.expand import expand
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.partitions import Crossing, Cut, check_copies, check_groups, cut
+from vgd_kernel.model.partitions import Crossing, Cut, check_groups, check_replicas, cut
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.python_environment import declarations
 from vgd_kernel.model.registry import Registry, has_type, installed
@@ -338,6 +338,6 @@ def check_placement(flow: list[Entry], placement: Placement, replicas: Mapping[s
     check_groups(layout)
     for part in layout.partitions:
         copies = replicas.get(part.name, part.placement.replicas)
-        check_copies(part.entries, copies)
+        check_replicas(part.entries, copies)
         total += copies
     return total

@@ -11,7 +11,7 @@ from vgd_kernel.features.documents.vectors.terms import STOP_WORDS, UNSPACED_RUN
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.model.witness import witnessing
+from vgd_kernel.model.witness import observer_context
 
 MAX_TOPIC_CHARS, MAX_ANSWER_CHARS = 300, 120
 MAX_CONTENT_WORDS = 3
@@ -77,7 +77,7 @@ class Memory:
     def _is_tool_call(self, msg: Message) -> bool:
         match msg.get("_linkSource"):
             case [{"node": str(caller)}, *_]:
-                return builtin_type(witnessing(self._ctx).configs().get(caller)) == "tool"
+                return builtin_type(observer_context(self._ctx).configs().get(caller)) == "tool"
         return False
 
 

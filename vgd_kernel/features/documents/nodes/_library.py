@@ -24,7 +24,7 @@ from vgd_kernel.features.documents.model import (
 from vgd_kernel.features.documents.nodes._specs import DEFAULT_FILE
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.folders import FlowFolder, absolute_file, folder_of, own_file
+from vgd_kernel.model.folders import FlowFolder, absolute_file, default_file, folder_of
 from vgd_kernel.model.guard import Reach, guard_of
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.services import Workplace, Workplaces
@@ -81,7 +81,9 @@ def store_path(service: FindService, file: str, *, writes: bool = False) -> Path
     """
     guard = guard_of(service)
     if not file:
-        return own_file(service, DEFAULT_FILE, "append" if writes and guard.is_active else "read")
+        return default_file(
+            service, DEFAULT_FILE, "append" if writes and guard.is_active else "read"
+        )
     path = absolute_file(service, file, checked=False)
     guard.check_path(path, write=writes)
     return path

@@ -11,7 +11,7 @@ from itertools import groupby
 
 from vgd_kernel.features.jobs.exporting.workflow import ExportError
 from vgd_kernel.model.cron import read_cron
-from vgd_kernel.model.cron_fields import DAY, HOUR, MINUTE, MONTH, WEEKDAY, Days, Field
+from vgd_kernel.model.cron_fields import DAY, HOUR, MINUTE, MONTH, WEEKDAY, CronField, Days
 
 
 def portable_cron(text: str, *, node_red: bool = False) -> str:
@@ -60,7 +60,7 @@ def interval_cron(every_s: float) -> str:
     return ""
 
 
-def _field(field: Field, members: Collection[int]) -> str:
+def _field(field: CronField, members: Collection[int]) -> str:
     values, every = sorted(members), list(range(field.first, field.last + 1))
     if values in ([], every):
         return "*"

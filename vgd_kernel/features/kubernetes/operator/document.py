@@ -28,7 +28,7 @@ from vgd_kernel.features.kubernetes.operator.spec import (
     SecretUse,
 )
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.expand import MOST_PORTS
+from vgd_kernel.model.expand import MAX_PORTS
 from vgd_kernel.model.flow import Entry, check_entries, parse_entries
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.well_formed import well_formed
@@ -137,7 +137,7 @@ def _lay_out(entries: Sequence[Entry]) -> None:
 
 def _connect(connection: dict[str, Any], nodes: Sequence[Entry], where: str) -> None:
     output = connection.get("output", 0)
-    is_port = type(output) is int and 0 <= output < MOST_PORTS
+    is_port = type(output) is int and 0 <= output < MAX_PORTS
     if set(connection) - {"output"} != {"from", "to"} or not is_port:
         raise ResourceError(
             "InvalidConnection",

@@ -102,7 +102,7 @@ def _mark(kind: str, **more: Any) -> dict[str, Any]:
 
 def _error(error: BaseException | ErrorValue) -> dict[str, Any]:
     if isinstance(error, ErrorValue):
-        return _mark("error", data={**error.told(), "stack": error.text()})
+        return _mark("error", data={**error.summary(), "stack": error.text()})
     name = type(error).__name__
     return _mark("error", data={"name": name, "message": str(error), "stack": f"{name}: {error}"})
 

@@ -18,8 +18,8 @@ from vgd_kernel.model.reach import (
     calls_by_name,
     is_copied,
     is_variable,
+    main_process_reason,
     texts_in,
-    why_bound,
 )
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.type_names import FLOW_WIDE
@@ -119,7 +119,7 @@ class Bonds:
     def _examine(self, tab: str, entry: Entry) -> None:
         kind, container = entry["type"], self._container(entry)
         if tab not in self._bound:
-            why = why_bound(entry, in_subflow=container not in (tab, LOOSE))
+            why = main_process_reason(entry, in_subflow=container not in (tab, LOOSE))
             if why:
                 self._bound[tab] = f"{_name(entry)} {why}"
         if entry["id"] in self._configs and not is_copied(entry):

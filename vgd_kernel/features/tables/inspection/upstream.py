@@ -12,7 +12,7 @@ from vgd_kernel.engine import Run
 from vgd_kernel.engine.compile import NodePlan, Plan
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview, Previews
 from vgd_kernel.model.confinement import Policy
-from vgd_kernel.model.confinement_rules import refuse_overstep
+from vgd_kernel.model.confinement_rules import check_allowed
 from vgd_kernel.model.deferred import is_deferred
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.labels import node_label
@@ -170,7 +170,7 @@ class Upstream:
         config = node.config
         assert config is not None, "only nodes with a preview are asked"
         need_libraries(config.spec, node.id)
-        refuse_overstep(config, self.policy)
+        check_allowed(config, self.policy)
         for name, hint in config.spec.form.items():
             text = str(node.entry.get(name, "")).strip() if hint.get("widget") == "file" else ""
             is_read = not hint.get("writes")

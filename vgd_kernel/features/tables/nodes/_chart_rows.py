@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._integers import LARGEST, magnitude
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, kind_of, literal
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model.table_values import own_rows
+from vgd_kernel.model.table_values import native_rows
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -64,7 +64,7 @@ def figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
         shown, chart, layout = _downsampled(shown, chart)
     if chart.kind == "heatmap":
         _refuse_many_cells(shown, chart)
-    figure = draw(own_rows(shown[_used(chart, shown)]), chart)
+    figure = draw(native_rows(shown[_used(chart, shown)]), chart)
     for trace in figure["data"] if "xbins" in layout else ():
         trace["xbins"] = layout["xbins"]
     if remark := " ".join(filter(None, (layout.get("remark"), *warnings))):

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.table_values import own_cell, own_rows
+from vgd_kernel.model.table_values import native_cell, native_rows
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -119,8 +119,8 @@ def rows_of(value: Any) -> list[dict[str, Any]]:
         ExpressionError: The value is not a table.
     """
     if type(value) is dict and _CELLS.issuperset(map(type, value.values())):
-        return [{str(key): own_cell(cell) for key, cell in value.items()}]
-    records: list[dict[str, Any]] = own_rows(to_frame(value))
+        return [{str(key): native_cell(cell) for key, cell in value.items()}]
+    records: list[dict[str, Any]] = native_rows(to_frame(value))
     return records
 
 

@@ -29,7 +29,7 @@ from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.deferred import is_deferred
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.reuse import reuse_of
 
 if TYPE_CHECKING:
@@ -156,7 +156,7 @@ class TableStep(Node):
 
     def start(self, ctx: Context) -> Receive:
         """Work on one table at a time."""
-        load_beside("pandas")
+        import_in_background("pandas")
         return ctx.parallel(lambda msg: self.execute(ctx, msg, msg.get("payload")), at_once=1)
 
     async def execute(self, ctx: Context, msg: Message, *values: Any) -> Message | None:

@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.nodes.join_tables import LONG_WAIT_S, MAX_WAITIN
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import QueueFullError
-from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.platform_context import platform
 
@@ -54,7 +54,7 @@ class AppendTables(TableStep):
 
     def start(self, ctx: Context) -> Receive:
         """Collect a table from each wire."""
-        load_beside("pandas")
+        import_in_background("pandas")
         rounds = Rounds()
         warn_of_leftovers(ctx, rounds.count_waiting, "table", "Check that every input sends one.")
 

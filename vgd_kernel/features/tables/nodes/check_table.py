@@ -21,7 +21,7 @@ from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import clone
 
 _TESTS = {
@@ -223,7 +223,7 @@ class CheckTable(TableStep):
 
     def start(self, ctx: Context) -> Receive:
         """Check one table at a time."""
-        load_beside("pandas")
+        import_in_background("pandas")
         step = self.second_output()
 
         async def work(msg: Message) -> Message | None:

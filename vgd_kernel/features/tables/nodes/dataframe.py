@@ -31,8 +31,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import NumberText, PathText, Text, field, number, tolerant
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.libraries import load_beside
-from vgd_kernel.model.table_values import own_rows
+from vgd_kernel.model.libraries import import_in_background
+from vgd_kernel.model.table_values import native_rows
 
 _STATUS_INTERVAL = 1000
 """The status is updated for each message up to this count, then at its multiples."""
@@ -119,7 +119,7 @@ class DataFrame(Node):
         return shape_code(tables[0], result, names(self.columns), self.types, self.index.strip())
 
     def start(self, ctx: Context) -> Receive:
-        load_beside("pandas")
+        import_in_background("pandas")
         with field(ctx, "property"):
             path = paths.parse_message_path(self.property or "payload")
         put, send = paths.setter(path), ctx.send
@@ -132,7 +132,7 @@ class DataFrame(Node):
             return self._collector(ctx, path, lambda msg, rows: put(msg, shaped(rows)))
         convert: Callable[[Any], Any] = shaped
         if self.mode == "rows":
-            convert = lambda value: own_rows(shaped(value))  # noqa: E731 - one of two
+            convert = lambda value: native_rows(shaped(value))  # noqa: E731 - one of two
 
         def receive(msg: Message) -> None:
             put(msg, convert(paths.get(msg, path)))

@@ -31,7 +31,7 @@ from vgd_kernel.model import Context, Label, Message, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError, QueueFullError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.times import zone_name
@@ -195,7 +195,7 @@ class JoinTables(TableStep):
 
     def start(self, ctx: Context) -> Receive:
         """Pair the tables as they come."""
-        load_beside("pandas")
+        import_in_background("pandas")
         pairing, has_second = Pairing(is_lookup=self.lookup), False
         senders: set[str | None] = set()
         waiting = pairing.waiting[:1] if self.lookup else pairing.waiting

@@ -24,7 +24,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text, field
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.reuse import reuse_of
-from vgd_kernel.model.table_values import own_rows
+from vgd_kernel.model.table_values import native_rows
 
 MIME = "application/vnd.plotly.v1+json"
 """MIME type under which Jupyter draws a Plotly figure."""
@@ -185,7 +185,7 @@ class Plot(Node):
                 state["rows"] = []
                 return
             value = self._table(paths.get(msg, path))
-            rows = plain_rows(value) or own_rows(to_frame(value))
+            rows = plain_rows(value) or native_rows(to_frame(value))
             state["rows"] = rows = [*state.get("rows", []), *rows][-self.window :]
             send(show(msg, *figure_of(rows, chart)))
 

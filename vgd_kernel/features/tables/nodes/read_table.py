@@ -38,7 +38,7 @@ from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
 from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import guard_of
-from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.node import FiresOn
 from vgd_kernel.model.platform_context import platform
@@ -232,7 +232,7 @@ class ReadTable(TableFileNode):
 
     def start(self, ctx: Context) -> Receive:
         """Read one file at a time, in a thread."""
-        load_beside("pandas")
+        import_in_background("pandas")
         return reader(self, ctx)
 
 

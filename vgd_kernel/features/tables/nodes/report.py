@@ -30,10 +30,10 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError, FlowError, VgdError
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.folders import own_file
+from vgd_kernel.model.folders import default_file
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.guard import Reach
-from vgd_kernel.model.libraries import load_beside
+from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.nodes.storage._files import located
@@ -137,7 +137,7 @@ class Report(Node):
 
     def start(self, ctx: Context) -> Receive:
         """Collect sections, and write the page in a thread."""
-        load_beside("pandas")
+        import_in_background("pandas")
         return SectionCollector(self, ctx).take
 
 
@@ -285,7 +285,7 @@ class SectionCollector:
             if stem:
                 own = Path(self._place(str(Path(stem + suffix).expanduser()))).absolute()
             elif folder is None or node.path.strip():
-                own = own_file(self._ctx.service, _slug(node.heading) + suffix, "write")
+                own = default_file(self._ctx.service, _slug(node.heading) + suffix, "write")
             else:
                 own = Path(_slug(node.heading) + suffix)
             places = [own] if node.path.strip() or folder is None else []

@@ -36,7 +36,7 @@ from vgd_kernel.model.js.kinds import (
 from vgd_kernel.model.js.values import number_text, to_milliseconds, whole
 from vgd_kernel.model.network import HttpRequest, HttpResponse
 from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.table_values import own_value
+from vgd_kernel.model.table_values import native_value
 from vgd_kernel.nodes.function._javascript.needs import MessageUse
 from vgd_kernel.nodes.function._javascript.replicas import Replicas
 from vgd_kernel.system.clock import utc_datetime
@@ -173,7 +173,7 @@ class Border:
             return value if math.isfinite(value) else {"$vgd": "n", "v": number_text(value)}
         if isinstance(value, (bytes, bytearray)):
             return {"$vgd": "b", "v": b2a_base64(value, newline=False).decode("ascii")}
-        if (own := own_value(value)) is not value:
+        if (own := native_value(value)) is not value:
             return self._packed(own, counts, ids)
         if isinstance(value, datetime.datetime):
             return {"$vgd": "d", "v": to_milliseconds(value)}

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
-from vgd_kernel.model.javascript_companion import FALLBACK_MODULES, Companions
+from vgd_kernel.model.javascript_companion import FALLBACK_MODULES, Sidecars
 from vgd_kernel.model.js.libraries import engine_for
 from vgd_kernel.model.module_rules import module_rules
 from vgd_kernel.model.node import FindService
@@ -56,7 +56,7 @@ def runs_in_nodejs(libs: Sequence[Library], service: FindService, *, confined: b
         return False
     try:
         restricted = confined or not limits_of(service).code_files
-        engine_for(service, Companions).check(restricted=restricted)
+        engine_for(service, Sidecars).check(restricted=restricted)
     except PlatformError as error:
         available = FALLBACK_MODULES - _REACHING if confined else FALLBACK_MODULES
         if not (lacking := [name for name in modules if name not in available]):

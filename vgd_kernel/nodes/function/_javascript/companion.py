@@ -20,7 +20,7 @@ from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
 from vgd_kernel.model.folders import NO_FOLDER, folder_of
-from vgd_kernel.model.javascript_companion import Companion, CompanionEndedError, Companions
+from vgd_kernel.model.javascript_companion import CompanionEndedError, Sidecar, Sidecars
 from vgd_kernel.model.js.libraries import engine_for
 from vgd_kernel.model.services import FlowLimits, JavaScript, JavaScriptFactory, limits_of
 from vgd_kernel.nodes.function._javascript.border import Border, border_of
@@ -62,7 +62,7 @@ class Shared:
     """
 
     border_type = Border
-    engine: Companion
+    engine: Sidecar
 
     def __init__(self, isolate_border: Border) -> None:
         self.isolate_border = isolate_border
@@ -122,7 +122,7 @@ class CompanionFunction(JavaScriptFunction):
     def _engine(self) -> tuple[JavaScript, Border]:
         ctx = self._ctx
         if ctx.run_id not in _SHARED:
-            companions: Companions = engine_for(ctx.service, Companions)
+            companions: Sidecars = engine_for(ctx.service, Sidecars)
             shared = Shared(border_of(ctx))
             limits = code_limits(ctx, self._config.func + self._config.initialize)
             shared.engine = companions.companion(limits, ctx.process_environment, shared)

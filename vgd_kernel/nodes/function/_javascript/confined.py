@@ -15,7 +15,7 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 from vgd_kernel.model import Context, Message, Timer
 from vgd_kernel.model.confinement import Policy, SandboxError
 from vgd_kernel.model.errors import ExpressionError, FlowError
-from vgd_kernel.model.javascript_companion import Companions
+from vgd_kernel.model.javascript_companion import Sidecars
 from vgd_kernel.model.js.libraries import engine_for
 from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.border import Border
@@ -70,7 +70,7 @@ class ConfinedFunction(CompanionFunction):
 
     def _engine(self) -> tuple[JavaScript, Border]:
         ctx, policy = self._ctx, self._policy
-        companions: Companions = engine_for(ctx.service, Companions)
+        companions: Sidecars = engine_for(ctx.service, Sidecars)
         self._timeout_s, self._ahead = self._config.timeout_s() or policy.time_s, None
         self._shared = _Alone(Border())
         self._shared.functions.append(self)

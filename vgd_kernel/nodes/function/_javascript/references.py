@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from vgd_kernel.model.table_values import own_value
+from vgd_kernel.model.table_values import native_value
 
 Keys = tuple[str, ...]
 """A path below a top-level value; list indexes are strings too."""
@@ -18,7 +18,7 @@ _CONTAINERS = (dict, list, tuple, bytearray)
 
 
 def _stand_in(value: Any) -> Any:
-    own = own_value(value)
+    own = native_value(value)
     return id(value) if own is value else own
 
 

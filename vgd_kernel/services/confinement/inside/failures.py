@@ -11,7 +11,7 @@ from typing import Any
 
 from vgd_kernel.engine.errors import error_text
 from vgd_kernel.engine.reports import STACK_FRAMES
-from vgd_kernel.model.confinement import Overstep, SandboxError, how_to_grant
+from vgd_kernel.model.confinement import SandboxError, Violation, how_to_grant
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.confinement.inside.manners import RefusedError
 
@@ -22,7 +22,7 @@ _NATIVE = (
     "'rb') instead of the path."
 )
 _HIDDEN = (errno.EACCES, errno.EPERM, errno.ENOENT, errno.EROFS, errno.EXDEV)
-_RULES: dict[Overstep, str] = {
+_RULES: dict[Violation, str] = {
     "files": (
         "the sandbox refused this; sandboxed code can use only regular files in its scratch "
         "folder and granted paths, through open(). "
@@ -91,7 +91,7 @@ def _causes(error: BaseException | None) -> Iterator[BaseException]:
         error = error.__cause__ or error.__context__
 
 
-def _overstep(error: BaseException, scratch: str) -> Overstep | None:
+def _overstep(error: BaseException, scratch: str) -> Violation | None:
     if isinstance(error, RuntimeError) and "can't start new thread" in str(error):
         return "processes"
     if not isinstance(error, OSError):

@@ -12,7 +12,7 @@ import socket
 import sys
 from typing import Any
 
-from vgd_kernel.model.confinement import Overstep, SandboxError, how_to_grant
+from vgd_kernel.model.confinement import SandboxError, Violation, how_to_grant
 from vgd_kernel.services.confinement.inside.link import Link
 
 _STARTS = frozenset(
@@ -35,7 +35,7 @@ class RefusedError(PermissionError):
         kind: What was overstepped.
     """
 
-    def __init__(self, text: str, kind: Overstep) -> None:
+    def __init__(self, text: str, kind: Violation) -> None:
         """Keep the text and the kind."""
         super().__init__(errno.EPERM, text)
         self.kind = kind

@@ -20,7 +20,7 @@ from typing import Any
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.model.errors import ExpressionError, NodeTimeoutError
-from vgd_kernel.model.javascript_companion import CompanionEndedError, CompanionListener
+from vgd_kernel.model.javascript_companion import CompanionEndedError, SidecarListener
 from vgd_kernel.services.nodejs.process import (
     START_S,
     Ending,
@@ -76,9 +76,9 @@ class _Process(NodeProcess):
 
 
 class FunctionCompanion:
-    """Implements `vgd_kernel.model.javascript_companion.Companion`."""
+    """Implements `vgd_kernel.model.javascript_companion.Sidecar`."""
 
-    def __init__(self, launch: Launch, listener: CompanionListener, memory_bytes: int) -> None:
+    def __init__(self, launch: Launch, listener: SidecarListener, memory_bytes: int) -> None:
         """Take what to start, and how much the process may hold."""
         self._launch = launch
         self._listener = listener

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from vgd_kernel.model.confinement import Policy
-from vgd_kernel.model.javascript_companion import Companion, CompanionListener, ConfinedCompanion
+from vgd_kernel.model.javascript_companion import ConfinedSidecar, Sidecar, SidecarListener
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.nodejs.executable import OLDEST, NodeJs, find_nodejs
 from vgd_kernel.services.nodejs.functions.companion import FunctionCompanion
@@ -24,7 +24,7 @@ OLDEST_UNRESTRICTED = (18, 0, 0)
 
 @dataclass(frozen=True, slots=True)
 class FunctionCompanions:
-    """Implements `vgd_kernel.model.javascript_companion.Companions`.
+    """Implements `vgd_kernel.model.javascript_companion.Sidecars`.
 
     Attributes:
         node: The program; empty: the one that `find_nodejs` chooses.
@@ -49,8 +49,8 @@ class FunctionCompanions:
         return find_nodejs(self.node, OLDEST_UNRESTRICTED if is_free else OLDEST)
 
     def companion(
-        self, limits: FlowLimits, environment: Mapping[str, str], listener: CompanionListener
-    ) -> Companion:
+        self, limits: FlowLimits, environment: Mapping[str, str], listener: SidecarListener
+    ) -> Sidecar:
         """Return a new companion."""
         nodejs = self._nodejs(restricted=not limits.code_files)
         folder = Path(limits.module_folder).absolute()
@@ -80,10 +80,10 @@ class FunctionCompanions:
         policy: Policy,
         limits: FlowLimits,
         environment: Mapping[str, str],
-        listener: CompanionListener,
+        listener: SidecarListener,
         *,
         needs_nodejs: bool,
-    ) -> ConfinedCompanion:
+    ) -> ConfinedSidecar:
         """Return a new confined process."""
         folder = Path(limits.module_folder).absolute()
         if not self.may_use_network:

@@ -19,8 +19,8 @@ from typing import Any
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.model.confinement import Overstep, Policy
-from vgd_kernel.model.javascript_companion import CompanionListener
+from vgd_kernel.model.confinement import Policy, Violation
+from vgd_kernel.model.javascript_companion import SidecarListener
 from vgd_kernel.services.nodejs.functions.companion import FunctionCompanion
 from vgd_kernel.services.nodejs.process import Ending, Handlers, Launch, NodeProcess
 from vgd_kernel.system.tasks import TaskSet
@@ -39,21 +39,21 @@ _MOST_NAMES = 1000
 
 
 class ConfinedProcess(FunctionCompanion):
-    """Implements `vgd_kernel.model.javascript_companion.ConfinedCompanion`."""
+    """Implements `vgd_kernel.model.javascript_companion.ConfinedSidecar`."""
 
     _cpu_before_s: float | None
 
     def __init__(
         self,
         launch_in: Callable[[str], Launch],
-        listener: CompanionListener,
+        listener: SidecarListener,
         policy: Policy,
         *,
         is_isolate: bool,
     ) -> None:
         """Take what to start, given a scratch folder; ``is_isolate``: it is not Node.js."""
         super().__init__(launch_in(""), listener, (policy.memory_mib + ENGINE_MIB) * 2**20)
-        self.overstep: Overstep = "crash"
+        self.overstep: Violation = "crash"
         self._launch_in, self._policy, self._is_isolate = launch_in, policy, is_isolate
         self._scratch = ""
         self._addresses: dict[str, set[str]] = {}
@@ -73,7 +73,7 @@ class ConfinedProcess(FunctionCompanion):
         self._options = (timeout_s if timeout_s < limit_s else 0, settle)
         return super().enter(text, timeout_s=min(timeout_s, limit_s), settle=settle)
 
-    def end(self, reason: str, kind: Overstep) -> None:
+    def end(self, reason: str, kind: Violation) -> None:
         """Kill the process for something that only its node can see."""
         if self._process is not None:
             self._lose(self._process, self._because(kind, reason))
@@ -143,7 +143,7 @@ class ConfinedProcess(FunctionCompanion):
             self._cpu_before_s = cpu_s
         return cpu_s - self._cpu_before_s
 
-    def _because(self, kind: Overstep, reason: str) -> str:
+    def _because(self, kind: Violation, reason: str) -> str:
         self.overstep = kind
         return reason
 

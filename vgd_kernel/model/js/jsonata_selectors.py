@@ -32,7 +32,7 @@ _CONSTANT = re.compile(
 _KEYWORDS = frozenset({"and", "or", "in", "true", "false", "null", "msg"})
 
 
-def naming(text: str, compile: Compile) -> Evaluate | None:
+def compile_selector(text: str, compile: Compile) -> Evaluate | None:
     """Return an evaluator for an expression that only selects values, or None for any other.
 
     Args:
@@ -44,12 +44,12 @@ def naming(text: str, compile: Compile) -> Evaluate | None:
     if path := _path(text, compile):
         return path
     if pairs := _pairs(text):
-        return _building(
+        return _object_builder(
             {key: _path(part, compile) or compile(part) for key, part in pairs.items()}
         )
     if items := _LIST.match(text):
         paths = [_path(item, compile) for item in items[1].split(",")]
-        return _listing([path for path in paths if path]) if all(paths) else None
+        return _list_builder([path for path in paths if path]) if all(paths) else None
     return _choice(text, compile) if "?" in text else None
 
 
@@ -78,29 +78,29 @@ def _pairs(text: str) -> dict[str, str]:
         return {}
     inner = inner[:-1]
     while place < len(inner):
-        found = _PAIR.match(inner, place)
-        if found is None or found[2] in pairs or found[3].strip() in _KEYWORDS:
+        match = _PAIR.match(inner, place)
+        if match is None or match[2] in pairs or match[3].strip() in _KEYWORDS:
             return {}
-        pairs[found[2]], place = found[3], found.end()
+        pairs[match[2]], place = match[3], match.end()
     return pairs
 
 
-def _building(values: dict[str, Evaluate]) -> Evaluate:
+def _object_builder(values: dict[str, Evaluate]) -> Evaluate:
     """Return a closure that makes an object of values."""
 
     def build(msg: Message, bindings: dict[str, Any] | None = None) -> dict[str, Any]:
-        found = {key: value(msg, bindings) for key, value in values.items()}
-        return {key: value for key, value in found.items() if value is not UNDEFINED}
+        results = {key: value(msg, bindings) for key, value in values.items()}
+        return {key: value for key, value in results.items() if value is not UNDEFINED}
 
     return build
 
 
-def _listing(values: list[Evaluate]) -> Evaluate:
+def _list_builder(values: list[Evaluate]) -> Evaluate:
     """Return an evaluator that builds a list of values, flattening nested lists."""
 
     def build(msg: Message, bindings: dict[str, Any] | None = None) -> list[Any]:
-        found = [value(msg, bindings) for value in values]
-        lists = [item if isinstance(item, list) else [item] for item in found]
+        results = [value(msg, bindings) for value in values]
+        lists = [item if isinstance(item, list) else [item] for item in results]
         return [item for items in lists for item in items if item is not UNDEFINED]
 
     return build
@@ -136,19 +136,19 @@ def _branches(text: str) -> list[str]:
     >>> _branches("a ? b : c ? d : e"), _branches("a ? b"), _branches("a[b ? 1 : 2]")
     (['a ', ' b ', ' c ? d : e'], ['a ', ' b'], ['a[b ? 1 : 2]'])
     """
-    depth, choices, asked = 0, 0, -1
+    depth, choices, question = 0, 0, -1
     for part, start, _, _ in tokens(text):
         if part in ("(", "[", "{"):
             depth += 1
         elif part in (")", "]", "}"):
             depth -= 1
         elif depth == 0 and part == "?":
-            asked = start if choices == 0 else asked
+            question = start if choices == 0 else question
             choices += 1
         elif depth == 0 and part == ":":
             choices -= 1
             if choices < 0:
                 break
             if choices == 0:
-                return [text[:asked], text[asked + 1 : start], text[start + 1 :]]
-    return [text] if asked < 0 else [text[:asked], text[asked + 1 :]]
+                return [text[:question], text[question + 1 : start], text[start + 1 :]]
+    return [text] if question < 0 else [text[:question], text[question + 1 :]]
