@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel._moved_modules import keep_moved_names
-from vgd_kernel.engine.guard import SandboxSite
+from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.feature import parts
 from vgd_kernel.model.confinement import Policy, Sandboxes, listed
 from vgd_kernel.model.javascript_companion import Sidecars

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from vgd_kernel.engine.activity import Activity
+from vgd_kernel.engine.scheduling.activity import Activity
 
 pytestmark = pytest.mark.asyncio
 

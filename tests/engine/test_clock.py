@@ -6,7 +6,7 @@ import weakref
 
 import pytest
 
-from vgd_kernel.engine.clock import Clock, LoopClock
+from vgd_kernel.engine.scheduling.clock import Clock, LoopClock
 
 pytestmark = pytest.mark.asyncio
 
@@ -49,7 +49,7 @@ async def test_an_earlier_alarm_does_not_wait_for_a_later_one():
 
 
 async def test_cancelled_alarms_do_not_ring_and_are_not_kept(monkeypatch):
-    monkeypatch.setattr("vgd_kernel.engine.clock.MAX_CANCELED", 2)
+    monkeypatch.setattr("vgd_kernel.engine.scheduling.clock.MAX_CANCELED", 2)
     clock = LoopClock(asyncio.get_running_loop())
     heard = []
     alarms = [clock.call_at(clock.now(), heard.append, number) for number in range(7)]

@@ -3,8 +3,8 @@ import gc
 
 import pytest
 
-from vgd_kernel.engine import collector
-from vgd_kernel.engine.collector import (
+from vgd_kernel.engine.lifecycle import gc_control
+from vgd_kernel.engine.lifecycle.gc_control import (
     FULL_EACH,
     SHORT_QUEUE,
     SWEEP_EACH,
@@ -94,7 +94,7 @@ async def test_garbage_that_had_become_old_is_collected_in_the_end(spared):
 @pytest.mark.asyncio
 async def test_it_looks_again_and_again(spared, monkeypatch):
     looks = asyncio.Event()
-    monkeypatch.setattr(collector, "CHECK_S", 0)
+    monkeypatch.setattr(gc_control, "CHECK_S", 0)
     monkeypatch.setattr(spared, "look", looks.set)
     spared.begin(int)
     for _ in range(2):
@@ -116,7 +116,7 @@ async def test_memory_of_something_large_is_given_back_once_when_the_queue_is_sh
     spared, monkeypatch
 ):
     given: list[int] = []
-    monkeypatch.setattr(collector, "trim_memory", lambda: given.append(waiting))
+    monkeypatch.setattr(gc_control, "trim_memory", lambda: given.append(waiting))
     waiting = SHORT_QUEUE + 1
     spared.note_large()
     spared.begin(lambda: waiting)

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from vgd_kernel.engine.commons import BACKLOG
+from vgd_kernel.engine.execution.shared_state import BACKLOG
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.testing import FakeContext
 

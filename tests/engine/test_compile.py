@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.engine.compile import compile_flow
+from vgd_kernel.engine.planning.compile import compile_flow
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.events import LogRecord
 

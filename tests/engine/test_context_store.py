@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from vgd_kernel.engine.context_store import NamedStore, ScopeStore
+from vgd_kernel.engine.state.context_store import NamedStore, ScopeStore
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError
 

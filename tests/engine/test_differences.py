@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.engine.differences import References, differences
+from vgd_kernel.engine.planning.differences import References, differences
 
 TAB = {"id": "tab", "type": "tab", "label": "", "env": []}
 CHAIN = [

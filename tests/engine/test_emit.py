@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.engine.emit import make_emit
-from vgd_kernel.engine.ports import Inbox, Port
+from vgd_kernel.engine.delivery.emit import make_emit
+from vgd_kernel.engine.scheduling.ports import Inbox, Port
 
 
 class Outputs:

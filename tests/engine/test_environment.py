@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.engine.environment import Environment, Scope
+from vgd_kernel.engine.planning.environment import Environment, Scope
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.expand import expand
 

@@ -6,7 +6,7 @@ from collections import deque
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.engine.ledger import HeldLog, pieces_of
+from vgd_kernel.engine.state.change_tracker import HeldLog, pieces_of
 from vgd_kernel.model.holding import Backlog
 
 STEPS = st.tuples(

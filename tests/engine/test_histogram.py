@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.engine.sampling import Histogram
+from vgd_kernel.engine.scheduling.sampling import Histogram
 
 PRECISION = 1 / 16
 """Half of a bucket, as part of the value."""

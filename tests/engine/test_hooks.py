@@ -6,7 +6,7 @@ import re
 import pytest
 
 from vgd_kernel.engine import RunOptions, start
-from vgd_kernel.engine.hooks import Hooks
+from vgd_kernel.engine.debugging.hooks import Hooks
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.events import LogRecord
 from vgd_kernel.model.flow import FlowDocument

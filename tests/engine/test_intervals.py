@@ -4,8 +4,8 @@ from types import CellType
 
 import pytest
 
-from vgd_kernel.engine.ports import Inbox
-from vgd_kernel.engine.timers import MAX_BATCH, Interval
+from vgd_kernel.engine.scheduling.ports import Inbox
+from vgd_kernel.engine.scheduling.timers import MAX_BATCH, Interval
 from vgd_kernel.testing import VirtualClock
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from vgd_kernel.engine import kept
-from vgd_kernel.engine.kept import ValueCache
+from vgd_kernel.engine.debugging import buffers
+from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.model.errors import FlowError
 
 
@@ -23,7 +23,7 @@ def test_a_path_that_leads_nowhere_is_refused():
 
 
 def test_the_oldest_values_go(monkeypatch):
-    monkeypatch.setattr(kept, "MAX_VALUES", 2)
+    monkeypatch.setattr(buffers, "MAX_VALUES", 2)
     values = ValueCache()
     first, *_ = [values.keep(number) for number in range(3)]
     assert len(values) == 2
@@ -32,7 +32,7 @@ def test_the_oldest_values_go(monkeypatch):
 
 
 def test_large_values_go_sooner_but_the_newest_stays(monkeypatch):
-    monkeypatch.setattr(kept, "MAX_CACHE_BYTES", 10_000)
+    monkeypatch.setattr(buffers, "MAX_CACHE_BYTES", 10_000)
     values = ValueCache()
     values.keep("x" * 9_000)
     last = values.keep("y" * 20_000)

@@ -4,9 +4,15 @@ import json
 
 import pytest
 
-from vgd_kernel.engine.contexts import Contexts
-from vgd_kernel.engine.ledger import ENTRIES, MAX_BYTES, STATES, ChangeTracker, to_snapshot
-from vgd_kernel.engine.snapshot import HELD
+from vgd_kernel.engine.state.change_tracker import (
+    ENTRIES,
+    MAX_BYTES,
+    STATES,
+    ChangeTracker,
+    to_snapshot,
+)
+from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.expand import expand
 
 FLOW = expand([{"id": "tab", "type": "tab"}, {"id": "n", "type": "x", "z": "tab", "rule": 1}])

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from vgd_kernel.engine.limits import Limits
+from vgd_kernel.engine.delivery.limits import Limits
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.events import LogRecord
 

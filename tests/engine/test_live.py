@@ -2,8 +2,13 @@
 
 import pytest
 
-from vgd_kernel.engine.kept import ValueCache
-from vgd_kernel.engine.live import FEW_EVENTS, FRAMES_PER_SECOND, MAX_EVENTS, LiveFrames
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.measurement.live_frames import (
+    FEW_EVENTS,
+    FRAMES_PER_SECOND,
+    MAX_EVENTS,
+    LiveFrames,
+)
 from vgd_kernel.testing import VirtualClock
 
 pytestmark = pytest.mark.asyncio

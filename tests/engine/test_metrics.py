@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from vgd_kernel.engine.kept import ValueCache
-from vgd_kernel.engine.live import FRAMES_PER_SECOND, LiveFrames
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND, LiveFrames
 from vgd_kernel.testing.clock import VirtualClock
 
 pytestmark = pytest.mark.asyncio

@@ -1,6 +1,6 @@
 """What is kept of something that never ends."""
 
-from vgd_kernel.engine.kept import BoundedBuffer
+from vgd_kernel.engine.debugging.buffers import BoundedBuffer
 
 
 def test_the_newest_items_are_kept():

@@ -101,7 +101,9 @@ async def test_an_error_that_nobody_observes_goes_to_the_program_s_log(registry,
     run = await start(FlowDocument([node("n", type="number", value="x")]), registry)
     run._world.reports.log(None, "error", "nobody listens")
     await run.stop()
-    assert ("vgd_kernel.engine.reports", logging.ERROR) in [r[:2] for r in caplog.record_tuples]
+    assert ("vgd_kernel.engine.reporting.reports", logging.ERROR) in [
+        r[:2] for r in caplog.record_tuples
+    ]
 
 
 async def test_a_service_is_found_by_its_protocol(flow, node, grab):

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from vgd_kernel.engine import RunOptions, start
-from vgd_kernel.engine.recording import Recording
+from vgd_kernel.engine.debugging.recording import Recording
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.cases import parse_case
 from vgd_kernel.model.errors import FlowSyntaxError

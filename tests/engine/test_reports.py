@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.engine.errors import error_text
+from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.model.errors import ExpressionError
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.engine.routing import MAX_CATCHES
+from vgd_kernel.engine.reporting.routing import MAX_CATCHES
 from vgd_kernel.model.events import LogRecord
 
 pytestmark = pytest.mark.asyncio

@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.engine.sampling import Sampler, Samples
+from vgd_kernel.engine.scheduling.sampling import Sampler, Samples
 
 
 def quick(item):

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.engine.sampling import Sampler
-from vgd_kernel.engine.scheduler import SLICE_S, Scheduler
-from vgd_kernel.engine.watchdog import Watch
+from vgd_kernel.engine.scheduling.sampling import Sampler
+from vgd_kernel.engine.scheduling.scheduler import SLICE_S, Scheduler
+from vgd_kernel.engine.scheduling.watchdog import Watch
 
 
 class Loop:

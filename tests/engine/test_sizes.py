@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from vgd_kernel.engine.sizes import MAX_VISITED, estimated_bytes
+from vgd_kernel.engine.scheduling.sizes import MAX_VISITED, estimated_bytes
 
 
 def test_a_flat_message_is_its_dict_its_keys_and_its_values():

@@ -5,7 +5,7 @@ import threading
 
 import pytest
 
-from vgd_kernel.engine import closing
+from vgd_kernel.engine.lifecycle import shutdown
 from vgd_kernel.model.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
@@ -40,7 +40,7 @@ async def test_work_is_cancelled_and_then_nodes_close_as_they_stand(flow, node):
 
 
 async def test_a_close_that_hangs_is_named_and_left_behind(flow, node, monkeypatch):
-    monkeypatch.setattr(closing, "STOP_LIMIT_S", 0.05)
+    monkeypatch.setattr(shutdown, "STOP_LIMIT_S", 0.05)
     closed = []
 
     def opens(ctx):
@@ -57,7 +57,7 @@ async def test_a_close_that_hangs_is_named_and_left_behind(flow, node, monkeypat
 
 
 async def test_a_task_that_does_not_end_is_named_and_left_behind(flow, node, monkeypatch):
-    monkeypatch.setattr(closing, "STOP_LIMIT_S", 0.05)
+    monkeypatch.setattr(shutdown, "STOP_LIMIT_S", 0.05)
     release = asyncio.Event()
 
     def stubborn(ctx):
@@ -101,7 +101,7 @@ async def test_a_close_that_raises_is_reported_and_the_others_close(flow, node):
 
 
 async def test_a_close_that_never_returns_is_interrupted(flow, node, monkeypatch):
-    monkeypatch.setattr(closing, "STOP_LIMIT_S", 0.05)
+    monkeypatch.setattr(shutdown, "STOP_LIMIT_S", 0.05)
     closed = []
 
     def opens(ctx):
@@ -201,7 +201,7 @@ async def test_a_handler_that_never_returns_does_not_keep_a_run_from_stopping(fl
 
 
 async def test_a_thread_that_goes_on_does_not_keep_a_run_from_stopping(flow, node, monkeypatch):
-    monkeypatch.setattr("vgd_kernel.engine.closing.STOP_LIMIT_S", 0.05)
+    monkeypatch.setattr("vgd_kernel.engine.lifecycle.shutdown.STOP_LIMIT_S", 0.05)
     release, began = threading.Event(), asyncio.Event()
 
     def blocks(ctx):

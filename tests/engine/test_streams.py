@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from vgd_kernel.engine.scheduler import CHUNK
+from vgd_kernel.engine.scheduling.scheduler import CHUNK
 from vgd_kernel.model import FlowDocument
 
 pytestmark = pytest.mark.asyncio

@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from vgd_kernel.engine.counters import POLLS_PER_ROUND
-from vgd_kernel.engine.kept import ValueCache
-from vgd_kernel.engine.live import LiveFrames
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.measurement.counters import POLLS_PER_ROUND
+from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.model import FlowDocument
 
 pytestmark = pytest.mark.asyncio

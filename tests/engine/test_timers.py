@@ -6,8 +6,8 @@ from types import CellType
 import pytest
 from waiting import until
 
-from vgd_kernel.engine.ports import Inbox
-from vgd_kernel.engine.timers import Timers, run_timer
+from vgd_kernel.engine.scheduling.ports import Inbox
+from vgd_kernel.engine.scheduling.timers import Timers, run_timer
 from vgd_kernel.model.events import LogRecord
 from vgd_kernel.testing import VirtualClock
 

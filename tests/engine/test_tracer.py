@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager
 import pytest
 
 from vgd_kernel.engine import RunOptions, start
-from vgd_kernel.engine.tracer import AWAKE_S, FOLLOWED_PER_S
+from vgd_kernel.engine.reporting.tracer import AWAKE_S, FOLLOWED_PER_S
 from vgd_kernel.model import installed
 from vgd_kernel.model.events import DebugMessage, LogRecord
 from vgd_kernel.model.flow import FlowDocument

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from vgd_kernel.engine.watchdog import Interrupted, Watch
+from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch
 from vgd_kernel.model.errors import NodeTimeoutError
 from vgd_kernel.model.events import LogRecord
 
@@ -109,7 +109,7 @@ async def test_a_timer_that_never_returns_is_interrupted(flow, node):
 
 async def test_many_fast_messages_are_not_a_slow_node(flow, node, monkeypatch):
     cpu_clock = SimpleNamespace(monotonic=time.process_time)  # to wait for a core is not slow
-    monkeypatch.setattr("vgd_kernel.engine.watchdog.time", cpu_clock)
+    monkeypatch.setattr("vgd_kernel.engine.scheduling.watchdog.time", cpu_clock)
     async with flow([node("a", "b"), node("b", "a")], node_time_limit_s=0.1) as bench:
         bench.run.send("a", {})
         end_s = time.process_time() + 0.24
@@ -157,7 +157,7 @@ async def test_slices_of_other_threads_are_interrupted_in_their_thread(flow, nod
 
 ONE_WATCH = """
 import asyncio, threading
-from vgd_kernel.engine.watchdog import Watch
+from vgd_kernel.engine.scheduling.watchdog import Watch
 
 async def main():
     watch = Watch(0.01)
@@ -179,7 +179,7 @@ async def test_the_thread_ends_with_the_last_watch():
 LEFT_OPEN = """
 import atexit, signal
 atexit.register(lambda: print(signal.getitimer(signal.ITIMER_VIRTUAL)))  # runs last
-from vgd_kernel.engine.watchdog import Watch
+from vgd_kernel.engine.scheduling.watchdog import Watch
 
 watch = Watch(1)
 assert signal.getitimer(signal.ITIMER_VIRTUAL)[1] > 0

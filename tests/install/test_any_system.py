@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.engine.guard import guard_for
+from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.nodered.runtime.holding import FlowsHold, ServedElsewhereError
 from vgd_kernel.model.confinement import Policy

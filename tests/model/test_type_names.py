@@ -11,7 +11,7 @@ import pytest
 import vgd_kernel as vgd
 from vgd_kernel.app import check_flow, start_run
 from vgd_kernel.cli.main import main
-from vgd_kernel.engine.compile import compile_flow
+from vgd_kernel.engine.planning.compile import compile_flow
 from vgd_kernel.features.deployments.modules import (
     OVERRIDES,
     installed_modules,

@@ -27,7 +27,7 @@ that is found lost was not found by its silence."""
 
 END_S = 20.0
 END_LIMITS = (
-    "vgd_kernel.engine.closing.STOP_LIMIT_S",
+    "vgd_kernel.engine.lifecycle.shutdown.STOP_LIMIT_S",
     "vgd_kernel.nodes.network._mqtt_broker.CLOSE_MESSAGE_LIMIT_S",
     "vgd_kernel.services.network.mqtt_client.CLOSE_LIMIT_S",
 )

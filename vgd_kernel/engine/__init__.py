@@ -7,12 +7,12 @@ await run.deploy(changed_document, "nodes")
 await run.stop()
 """
 
-from vgd_kernel.engine.clock import Clock
-from vgd_kernel.engine.counters import NodeCounters
-from vgd_kernel.engine.deployment import Deployed
-from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.engine.metrics import NodeMetrics, PortMetrics
+from vgd_kernel.engine.lifecycle.deployment import Deployed
+from vgd_kernel.engine.measurement.counters import NodeCounters
+from vgd_kernel.engine.measurement.metrics import NodeMetrics, PortMetrics
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.engine.run import Run, RunOptions, start
+from vgd_kernel.engine.scheduling.clock import Clock
 
 __all__ = (
     "Clock",

@@ -14,8 +14,8 @@ from itertools import starmap
 from pathlib import Path
 from typing import Any, TypeVar
 
-from vgd_kernel.engine.compile import Plan
 from vgd_kernel.engine.folder import RunFolder, exists, outside
+from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import Entry

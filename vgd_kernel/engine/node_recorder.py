@@ -15,9 +15,9 @@ from dataclasses import dataclass, field, replace
 from itertools import islice
 from typing import Any
 
-from vgd_kernel.engine.errors import error_text
+from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.run import Run
-from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.deferred import NOT_STORED, is_deferred
 from vgd_kernel.model.errors import BadRows, VgdError
 from vgd_kernel.model.events import Displayed, Event, LogRecord

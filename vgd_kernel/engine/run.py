@@ -13,48 +13,48 @@ from functools import cached_property, partial
 from itertools import chain
 from typing import Any
 
-from vgd_kernel.engine import diagnosis
-from vgd_kernel.engine.accounting import FlowAccount, account
-from vgd_kernel.engine.activity import Activity
-from vgd_kernel.engine.barrier import AfterHandled, Barriers
-from vgd_kernel.engine.burst_end import BurstEnd
-from vgd_kernel.engine.clock import Clock, LoopClock
-from vgd_kernel.engine.closing import close_nodes
-from vgd_kernel.engine.collector import without_collector
-from vgd_kernel.engine.commons import SharedRunState
-from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
-from vgd_kernel.engine.contexts import Contexts
-from vgd_kernel.engine.counters import CounterTracker, NodeCounters
-from vgd_kernel.engine.custody import Custody
-from vgd_kernel.engine.debugger import Debugger
-from vgd_kernel.engine.deployment import Deployed, Deployer
-from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.debugging.debugger import Debugger
+from vgd_kernel.engine.debugging.hooks import Hooks
+from vgd_kernel.engine.debugging.interception import Interception
+from vgd_kernel.engine.debugging.recorder import Recorder
+from vgd_kernel.engine.delivery.limits import Limits, Load
+from vgd_kernel.engine.delivery.lineage import Ancestor, Lineage
+from vgd_kernel.engine.delivery.links import Answer, Links
+from vgd_kernel.engine.delivery.running_node import OutputTap, RunningNode, Tap
+from vgd_kernel.engine.execution import diagnosis
+from vgd_kernel.engine.execution.shared_state import SharedRunState
+from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.folder_use import FolderUse
-from vgd_kernel.engine.hooks import Hooks
-from vgd_kernel.engine.installation import open_installation
-from vgd_kernel.engine.interception import Interception
-from vgd_kernel.engine.islands import TabEngine
-from vgd_kernel.engine.ledger import StateKeeper
-from vgd_kernel.engine.limits import Limits, Load
-from vgd_kernel.engine.lineage import Ancestor, Lineage
-from vgd_kernel.engine.links import Answer, Links
-from vgd_kernel.engine.meter import Meter
-from vgd_kernel.engine.metrics import Metrics, NodeMetrics
-from vgd_kernel.engine.order import OrderAnalysis
-from vgd_kernel.engine.readers import Readers
-from vgd_kernel.engine.recorder import Recorder
-from vgd_kernel.engine.repairs import Repairs
-from vgd_kernel.engine.reports import Observer, OnFailure, Reports
-from vgd_kernel.engine.routing import Routing
-from vgd_kernel.engine.running_node import OutputTap, RunningNode, Tap
-from vgd_kernel.engine.sampling import Sampler
-from vgd_kernel.engine.scheduler import Scheduler
-from vgd_kernel.engine.starting import Starter
-from vgd_kernel.engine.timers import Timers
-from vgd_kernel.engine.tracer import Tracer
-from vgd_kernel.engine.watchdog import Watch
-from vgd_kernel.engine.world import World
+from vgd_kernel.engine.lifecycle.deployment import Deployed, Deployer
+from vgd_kernel.engine.lifecycle.gc_control import without_collector
+from vgd_kernel.engine.lifecycle.python_environment import open_installation
+from vgd_kernel.engine.lifecycle.repairs import Repairs
+from vgd_kernel.engine.lifecycle.shutdown import close_nodes
+from vgd_kernel.engine.lifecycle.starter import Starter
+from vgd_kernel.engine.measurement.accounting import FlowAccount, account
+from vgd_kernel.engine.measurement.counters import CounterTracker, NodeCounters
+from vgd_kernel.engine.measurement.meter import Meter
+from vgd_kernel.engine.measurement.metrics import Metrics, NodeMetrics
+from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow
+from vgd_kernel.engine.planning.differences import DeployKind
+from vgd_kernel.engine.planning.islands import TabEngine
+from vgd_kernel.engine.planning.order import OrderAnalysis
+from vgd_kernel.engine.planning.readers import Readers
+from vgd_kernel.engine.reporting.reports import Observer, OnFailure, Reports
+from vgd_kernel.engine.reporting.routing import Routing
+from vgd_kernel.engine.reporting.tracer import Tracer
+from vgd_kernel.engine.scheduling.activity import Activity
+from vgd_kernel.engine.scheduling.barrier import AfterHandled, Barriers
+from vgd_kernel.engine.scheduling.burst_end import BurstEnd
+from vgd_kernel.engine.scheduling.clock import Clock, LoopClock
+from vgd_kernel.engine.scheduling.sampling import Sampler
+from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.engine.scheduling.timers import Timers
+from vgd_kernel.engine.scheduling.watchdog import Watch
+from vgd_kernel.engine.state.change_tracker import StateKeeper
+from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.model.confinement import TRUSTED, Policy
 from vgd_kernel.model.context_backend import ContextBackend
 from vgd_kernel.model.errors import (
@@ -740,7 +740,8 @@ class RunOptions:
         snapshot: A result of `Run.snapshot` to resume from.
         keeper: Persists states and memory contexts; its saved data overrides ``snapshot``.
         observer: Gets every event of the run, including those during startup.
-        one_by_one: Disable the shortcuts of `vgd_kernel.engine.order`: same results, but slower.
+        one_by_one: Disable the shortcuts of `vgd_kernel.engine.planning.order`: same results, but
+            slower.
         counts_by_deploy: The meter records all counts at each deployment: 10 ms for 1,000 nodes.
         prepare: Called with the run before its nodes start, to observe it from the beginning.
         on_stopped: Awaited when the run has stopped, to close its resources.

@@ -1,7 +1,7 @@
 """Graphs: parts of a flow that a node with the role ``graph`` runs step by step.
 
 The steps stay nodes of the run, but the wires between them become the edges of the graph. The node
-type decides which nodes are steps, and `vgd_kernel.engine.graph_steps` runs them for it.
+type decides which nodes are steps, and `vgd_kernel.engine.execution.graph_steps` runs them for it.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """The guard, which a node consults before it opens a file or a connection.
 
 A node gets it from `guard_of`, and `vgd_kernel.model.folders.file_locator` checks every path with
-it. The base `Guard` allows everything. A sandboxed flow has `vgd_kernel.engine.guard.PolicyGuard`.
+it. The base `Guard` allows everything. A sandboxed flow has
+`vgd_kernel.engine.execution.sandbox_guard.PolicyGuard`.
 """
 
 from __future__ import annotations

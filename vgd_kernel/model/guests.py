@@ -1,8 +1,8 @@
 """Protocols for running Node-RED's community nodes (*guests*) in Node.js.
 
 A guest has no Python class, so `GuestTypes` generates one from the files of its npm package. A
-`Host` runs the guests of a run and the core nodes around them (`engine.islands`). The engine
-notifies it when nodes start or stop, and of which wires are observed.
+`Host` runs the guests of a run and the core nodes around them (`engine.planning.islands`). The
+engine notifies it when nodes start or stop, and of which wires are observed.
 """
 
 from __future__ import annotations

@@ -18,11 +18,11 @@ from weakref import WeakValueDictionary
 from vgd_kernel.app import job_history, start_run
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.engine import Deployed, DeployKind, NodeCounters, Run, RunOptions
+from vgd_kernel.engine.debugging.buffers import BoundedBuffer
+from vgd_kernel.engine.delivery.lineage import Ancestor
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.engine.kept import BoundedBuffer
-from vgd_kernel.engine.lineage import Ancestor
-from vgd_kernel.engine.live import FRAMES_PER_SECOND
-from vgd_kernel.engine.metrics import NodeMetrics
+from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND
+from vgd_kernel.engine.measurement.metrics import NodeMetrics
 from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
@@ -67,7 +67,7 @@ MOST_ROWS = 12
 KEPT = 10_000
 """Debug messages and log lines that a run keeps for `LiveRun.messages` and `LiveRun.logs`.
 
-Of large messages it keeps fewer: `vgd_kernel.engine.kept`."""
+Of large messages it keeps fewer: `vgd_kernel.engine.debugging.buffers`."""
 
 _KEEPING: WeakValueDictionary[Path, LiveRun] = WeakValueDictionary()
 """The runs of this process that keep their state, by its file."""

@@ -8,7 +8,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Self, overload
 
-from vgd_kernel.engine.recording import Delivery, Moment, Recording
+from vgd_kernel.engine.debugging.recording import Delivery, Moment, Recording
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.cases import FlowCase, add_case, parse_case
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError

@@ -6,8 +6,8 @@ import json
 import time
 from typing import Any
 
-from vgd_kernel.engine.errors import error_text
-from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.engine.reporting.errors import error_text
+from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.message import SHARED_KEYS, Message
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.secrecy import redact

@@ -8,7 +8,7 @@ import zlib
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import SENDER, Message
 from vgd_kernel.model.pins import (

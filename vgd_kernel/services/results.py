@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.node import Node
 from vgd_kernel.services.private_values import is_identical, private_copy
 from vgd_kernel.system.live_files import is_database, write_ahead_log

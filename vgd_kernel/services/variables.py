@@ -11,7 +11,7 @@ import json
 import zlib
 from typing import Any
 
-from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.pins import MAX_STORED_BYTES
 from vgd_kernel.model.variables import snapshot_prefix

@@ -16,10 +16,10 @@ from collections.abc import (
 from types import CellType
 from typing import Any, TypeVar
 
-from vgd_kernel.engine.commons import CooperationMixin, SharedRunState
-from vgd_kernel.engine.context_store import NamedStore, ScopeStore
-from vgd_kernel.engine.emit import make_emit
-from vgd_kernel.engine.ports import Inbox, Port, Target
+from vgd_kernel.engine.delivery.emit import make_emit
+from vgd_kernel.engine.execution.shared_state import CooperationMixin, SharedRunState
+from vgd_kernel.engine.scheduling.ports import Inbox, Port, Target
+from vgd_kernel.engine.state.context_store import NamedStore, ScopeStore
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
 from vgd_kernel.model.events import (

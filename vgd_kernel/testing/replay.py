@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace as with_changes
 
 from vgd_kernel.engine import RunOptions, start
-from vgd_kernel.engine.recording import Recording
+from vgd_kernel.engine.debugging.recording import Recording
 from vgd_kernel.model import FlowDocument, Registry, installed
 from vgd_kernel.model.cases import ALWAYS_IGNORED, Expected
 from vgd_kernel.model.comparison import compare

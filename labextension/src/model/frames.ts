@@ -63,7 +63,7 @@ export interface DisplayEvent {
 
 export type RunEvent = DebugEvent | LogEvent | DisplayEvent | BreakpointEvent;
 
-/** Of late and since the start; see `vgd_kernel/engine/metrics.py`. */
+/** Of late and since the start; see `vgd_kernel/engine/measurement/metrics.py`. */
 export interface NodeMetrics {
   /** Messages received per second, of late. */
   readonly rate: number;
@@ -89,7 +89,7 @@ export interface ProblemNote {
   readonly code?: string;
 }
 
-/** What runs a tab; see `vgd_kernel/engine/islands.py`. */
+/** What runs a tab; see `vgd_kernel/engine/planning/islands.py`. */
 export interface TabEngine {
   readonly name: 'Python' | 'Node-RED';
   readonly reason: string;

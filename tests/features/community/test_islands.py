@@ -12,10 +12,10 @@ import pytest
 from scripted_nodes import core, function, guest, python
 from waiting import until
 
-from vgd_kernel.engine.compile import compile_flow
-from vgd_kernel.engine.islands import Guarantees, find_islands
-from vgd_kernel.engine.kept import ValueCache
-from vgd_kernel.engine.live import LiveFrames
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.measurement.live_frames import LiveFrames
+from vgd_kernel.engine.planning.compile import compile_flow
+from vgd_kernel.engine.planning.islands import Guarantees, find_islands
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.guests import EndsWhenIdle

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from vgd_kernel.engine.contexts import Contexts
+from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.features.deployments import state_sync
 from vgd_kernel.features.deployments.state_sync import HostedState, StateWriter, from_rows, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable

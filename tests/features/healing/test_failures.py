@@ -3,7 +3,7 @@
 import datetime
 from collections import deque
 
-from vgd_kernel.engine.counters import NodeCounters
+from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.features.healing.failures import MAX_HELD, Failures
 from vgd_kernel.model.wires import PoisonError
 from vgd_kernel.services import exact

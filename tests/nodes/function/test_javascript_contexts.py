@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.engine.ledger import ChangeTracker
+from vgd_kernel.engine.state.change_tracker import ChangeTracker
 from vgd_kernel.model import UNDEFINED, FlowDocument, installed
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.nodes.function._javascript.border import Border

@@ -6,7 +6,7 @@ import json
 import aiohttp
 import pytest
 
-from vgd_kernel.engine.node_context import NodeContext
+from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.network import HttpServer
 

@@ -17,8 +17,8 @@ import pytest_asyncio
 from nbformat.v4 import new_code_cell, new_notebook
 
 from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.engine.guard import SandboxSite
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.documents.nodes.load import Load
 from vgd_kernel.features.documents.vectors.service import SharedVectors

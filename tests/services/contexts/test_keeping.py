@@ -11,7 +11,7 @@ from contextlib import closing, contextmanager, suppress
 import pytest
 from waiting import wait_until
 
-from vgd_kernel.engine.contexts import Contexts
+from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.expand import expand
 from vgd_kernel.services.contexts import FileKeeper, StateKeeper

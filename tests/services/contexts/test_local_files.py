@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from vgd_kernel.engine.context_store import NamedStore
+from vgd_kernel.engine.state.context_store import NamedStore
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts import LocalFiles

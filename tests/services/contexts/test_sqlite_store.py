@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.engine.context_store import NamedStore
+from vgd_kernel.engine.state.context_store import NamedStore
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts import SqliteStore
@@ -136,7 +136,7 @@ async def test_what_cannot_be_kept_is_named_and_the_rest_is_kept(tmp_path, caplo
 WRITER = """
 import asyncio, sys
 from pathlib import Path
-from vgd_kernel.engine.context_store import NamedStore
+from vgd_kernel.engine.state.context_store import NamedStore
 from vgd_kernel.services.contexts import SqliteStore
 
 async def main(path, me):

@@ -6,7 +6,7 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
-from vgd_kernel.engine.kept import ValueCache
+from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.inspection.values import value_questions
 

@@ -1,9 +1,9 @@
 """Community nodes: Node-RED's packages from npm, installed and run unchanged.
 
-The tabs that have community nodes (`vgd_kernel.engine.islands`) run in one Node.js process, under
-Node-RED's own runtime, with its core nodes, wires, hooks and contexts. Python still decides what
-starts and stops, and runs the nodes that Node-RED lacks. The process starts only when a flow needs
-it, and its code is not confined.
+The tabs that have community nodes (`vgd_kernel.engine.planning.islands`) run in one Node.js
+process, under Node-RED's own runtime, with its core nodes, wires, hooks and contexts. Python still
+decides what starts and stops, and runs the nodes that Node-RED lacks. The process starts only when
+a flow needs it, and its code is not confined.
 
 - Types: `packages` finds the installed packages, `catalogue` offers their types to the registry,
   and `guest_classes` and `forms` generate a class and a form for each.

@@ -20,7 +20,7 @@ from os.path import isfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.engine.islands import FILE_TYPES
+from vgd_kernel.engine.planning.islands import FILE_TYPES
 from vgd_kernel.features.community.culprits import Culprits, package_in
 from vgd_kernel.features.community.flat_flow import flat_flow
 from vgd_kernel.features.community.quarters import LOADING, Quarters

@@ -19,7 +19,7 @@ _LOOK_S = 0.1
 
 
 class Recalls:
-    """The contexts of a run while a process has them; see `vgd_kernel.engine.loans`.
+    """The contexts of a run while a process has them; see `vgd_kernel.engine.state.context_loans`.
 
     Attributes:
         process: Set by who starts it.

@@ -82,7 +82,7 @@ class Delivery:
     Attributes:
         is_sent: The present process has got it.
         ends: How many processes have had it, and ended for no known reason.
-        parts: Counts what the present process has sent for it; see `engine.part_ids`.
+        parts: Counts what the present process has sent for it; see `engine.delivery.part_ids`.
     """
 
     seat: Seat

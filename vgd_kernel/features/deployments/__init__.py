@@ -6,9 +6,10 @@ runs as one or more *copies*. A worker that already runs a replica takes a new r
 only the nodes that changed restart. The replicas of a lost worker start elsewhere from their last
 state; those that must run only once wait until the worker's *lease* has expired.
 
-Nodes report whether they work, or `engine.readiness` infers it. Workers send these *faults* with
-each heartbeat, and `condition` turns them into the one verdict that every surface shows. A worker
-lists its ``CAPABILITIES``, so a server can also use workers of the previous release.
+Nodes report whether they work, or `engine.reporting.readiness` infers it. Workers send these
+*faults* with each heartbeat, and `condition` turns them into the one verdict that every surface
+shows. A worker lists its ``CAPABILITIES``, so a server can also use workers of the previous
+release.
 
 - `service`: `Deployments`, the entry point for routes and other features. `store`: its tables.
 - `planner` chooses workers. `control.machine` decides on every event (pure: events in, effects

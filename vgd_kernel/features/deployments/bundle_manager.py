@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 from pathlib import Path
 
-from vgd_kernel.engine.guard import PolicyGuard
+from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.store.bundles import BundleTable
 from vgd_kernel.features.deployments.store.deployments import Revision

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout
 from vgd_kernel.model.errors import FlowError, ServerError

@@ -12,8 +12,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.engine.guard import SandboxSite
+from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.bundle_manager import BundleManager
 from vgd_kernel.features.deployments.condition import condition_of
 from vgd_kernel.features.deployments.control.autoscaling_loop import autoscale

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NoReturn
 
-from vgd_kernel.engine.ledger import MAX_BYTES, Key
+from vgd_kernel.engine.state.change_tracker import MAX_BYTES, Key
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.holding import placeholder
 from vgd_kernel.services.contexts.encoding import encode

@@ -6,8 +6,8 @@ import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from vgd_kernel.engine.differences import References, differences
-from vgd_kernel.engine.ledger import ENTRIES, STATES
+from vgd_kernel.engine.planning.differences import References, differences
+from vgd_kernel.engine.state.change_tracker import ENTRIES, STATES
 from vgd_kernel.features.healing.incidents import Step
 from vgd_kernel.features.healing.inventory import Holding
 from vgd_kernel.features.healing.losses import RISKS, Facts, Inventory, assessed

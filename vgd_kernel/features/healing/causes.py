@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Literal
 
-from vgd_kernel.engine.errors import error_text
+from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.model.errors import ExpressionError, MessageError, ThrownError
 
 Cause = Literal["input", "node", "unknown"]

@@ -10,8 +10,8 @@ from functools import partial
 from itertools import compress
 from typing import TYPE_CHECKING
 
-from vgd_kernel.engine.custody import DEAD_LETTERS, PENDING, RECEIPTS
-from vgd_kernel.engine.ledger import LOGS, Key
+from vgd_kernel.engine.state.change_tracker import LOGS, Key
+from vgd_kernel.engine.state.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.features.healing.incidents import Json
@@ -180,10 +180,10 @@ class DeadLetterQueues:
             for row in await asyncio.to_thread(self._tables.messages, flow)
         ]
 
-    async def send(self, flow: str, id: int, mended: Json | None = None, *, node: str = "") -> str:
+    async def send(self, flow: str, id: int, fixed: Json | None = None, *, node: str = "") -> str:
         """Resend a message, remove it from the queue, and return the receiving node's id.
 
-        ``mended`` replaces the message, and ``node`` (an id or name) its receiver.
+        ``fixed`` replaces the message, and ``node`` (an id or name) its receiver.
 
         Raises:
             UnknownDeploymentError: There is no such deployment or message.
@@ -193,13 +193,13 @@ class DeadLetterQueues:
         """
         async with self._locks[flow]:
             row = await self._row(flow, id)
-            if mended is None and not row["is_whole"]:
+            if fixed is None and not row["is_whole"]:
                 raise FlowError(
                     f"Only a preview of message {id} was stored, because it is too large or not "
                     "plain data. Send a corrected message instead, or drop it."
                 )
             target = await self._deployments.node_id(flow, node) if node else row["node"]
-            await self._deliver(flow, row["copy"], target, row["msg"] if mended is None else mended)
+            await self._deliver(flow, row["copy"], target, row["msg"] if fixed is None else fixed)
             await self._remove(id)
         return str(target if node else row["author"])
 

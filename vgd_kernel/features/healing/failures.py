@@ -11,8 +11,8 @@ from collections.abc import Callable, Collection, Mapping
 from itertools import accumulate, islice
 from typing import Any
 
-from vgd_kernel.engine.counters import NodeCounters
-from vgd_kernel.engine.errors import error_text
+from vgd_kernel.engine.measurement.counters import NodeCounters
+from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.features.healing.causes import Cause, cause_of
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.secrecy import redact
@@ -55,7 +55,7 @@ class Failures:
     def record(
         self, node: str, author: str, error: str | BaseException, msg: Message, is_caught: bool
     ) -> None:
-        """Record an error; see `vgd_kernel.engine.reports.OnError`."""
+        """Record an error; see `vgd_kernel.engine.reporting.reports.OnError`."""
         self._all[author] += 1
         if isinstance(error, PoisonError):
             self._poison = [author, _line(redact(error_text(error)))]

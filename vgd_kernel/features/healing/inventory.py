@@ -13,13 +13,13 @@ from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.engine.ledger import STATES
-from vgd_kernel.engine.snapshot import HELD
+from vgd_kernel.engine.state.change_tracker import STATES
+from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.python_syntax import parse_python
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
-    from vgd_kernel.engine.compile import NodePlan
+    from vgd_kernel.engine.planning.compile import NodePlan
 
 _JS_ASSIGNED = re.compile(r"(?<![.\w$])([A-Za-z_$][\w$]*)\s*(?:[-+*/|&?]{0,2}=(?![=>])|\+\+|--)")
 _JS_DECLARED = re.compile(r"(?:\b(?:let|const|var)\s+|[,({]\s*)([A-Za-z_$][\w$]*)")

@@ -22,7 +22,7 @@ from vgd_kernel.services.confinement.view import LOADERS, View, import_path
 from vgd_kernel.system.host import HAS_KERNEL_SANDBOX
 
 if TYPE_CHECKING:
-    from vgd_kernel.engine.guard import PolicyGuard
+    from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 
 _BASICS = ("LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TZ")
 

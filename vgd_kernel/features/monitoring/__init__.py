@@ -3,7 +3,7 @@
 One table names all metrics (`services.telemetry.metrics`). Every 5 s the collector polls the
 workers and passes one *snapshot* to its subscribers: ``/metrics``, the time series, the alerts and
 the healing loop. A sampled message carries its trace in ``msg._trace``; while tracing is off, nodes
-use the plain ports at no cost (`engine.tracer`).
+use the plain ports at no cost (`engine.reporting.tracer`).
 
 - `collector`: takes the snapshots of deployments and workers.
 - `series`: records snapshots in SQLite, downsamples them as they age, and exports them.

@@ -3,7 +3,7 @@
 A step is written once, as pandas expressions. A small interpreter runs them, forms preview them,
 and `notebook.pandas_script` prints them as a script. pandas defines every result. Over large files,
 a chain of steps runs as one polars query that gives the same result (`plan`). A join learns from
-`vgd_kernel.engine.running_node` on which wire a table arrived.
+`vgd_kernel.engine.delivery.running_node` on which wire a table arrived.
 
 The reader guesses a file's layout from both of its ends, and each type from the whole column;
 ambiguous values stay text. Its warnings travel with the message to the report.

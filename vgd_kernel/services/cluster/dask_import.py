@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from types import ModuleType
 
-from vgd_kernel.engine.collector import without_collector
+from vgd_kernel.engine.lifecycle.gc_control import without_collector
 from vgd_kernel.system.tls_errors import isolate_tls_errors
 
 QUIET = {

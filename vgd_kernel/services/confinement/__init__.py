@@ -8,7 +8,8 @@ comes from a worker is trusted or unpickled. Nodes that would reach past the pol
 (`vgd_kernel.services.nodejs.functions`).
 
 - Who may reach what: `config` (the administrator's settings), `grants` (the owner's) and `access`.
-  `vgd_kernel.engine.guard` enforces paths and hosts, for workers through `file_requests`.
+  `vgd_kernel.engine.execution.sandbox_guard` enforces paths and hosts, for workers through
+  `file_requests`.
 - The platform's side: `service`, `zygotes`, `supervisor`, `confined_node`, `place`.
 - `environment_nodes` and `objects`: the same workers run the code of a flow that has its own Python
   packages. Without a policy, they come from a zygote that restricts nothing.

@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard, SandboxSite, guard_for
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.engine.guard import PolicyGuard, SandboxSite, guard_for
 from vgd_kernel.model.confinement import FOLDER, TRUSTED, Policy
 from vgd_kernel.model.confinement_rules import (
     address_of,

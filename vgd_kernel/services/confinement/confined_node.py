@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, get_args
 
-from vgd_kernel.engine.guard import PolicyGuard
+from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 from vgd_kernel.model import UNDEFINED, Context, Message, Timer
 from vgd_kernel.model.confinement import NodeCode, Policy, SandboxError
 from vgd_kernel.model.context import ContextStore, Scope

@@ -15,7 +15,7 @@ import stat
 from collections.abc import Callable
 from typing import Any
 
-from vgd_kernel.engine.guard import PolicyGuard
+from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 from vgd_kernel.system import posix
 
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND

@@ -12,7 +12,7 @@ from dataclasses import replace
 from inspect import isawaitable
 from typing import Any
 
-from vgd_kernel.engine.guard import check_host
+from vgd_kernel.engine.execution.sandbox_guard import check_host
 from vgd_kernel.model.confinement import Policy, SandboxError
 from vgd_kernel.model.errors import MessageError, VgdError
 from vgd_kernel.services.confinement.connection import Outlet

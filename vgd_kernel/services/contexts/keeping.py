@@ -2,8 +2,8 @@
 
 A killed process loses what changed since the last write; a run that stops loses nothing.
 In a run whose sources expect acknowledgements, each write is a checkpoint, and sources are
-acknowledged after it (`vgd_kernel.engine.custody`). A deployment writes sooner while its nodes
-hold messages.
+acknowledged after it (`vgd_kernel.engine.state.custody`). A deployment writes sooner while its
+nodes hold messages.
 """
 
 from __future__ import annotations
@@ -19,10 +19,16 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine.context_store import CommittedStore
-from vgd_kernel.engine.contexts import Contexts
-from vgd_kernel.engine.custody import Custody
-from vgd_kernel.engine.ledger import MAX_BYTES, ChangeTracker, Key, OversizeError, to_snapshot
+from vgd_kernel.engine.state.change_tracker import (
+    MAX_BYTES,
+    ChangeTracker,
+    Key,
+    OversizeError,
+    to_snapshot,
+)
+from vgd_kernel.engine.state.context_store import CommittedStore
+from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.replicated import REPLICATED
 from vgd_kernel.services.contexts.encoding import decode, encode
@@ -282,7 +288,7 @@ class StateKeeper:
                 await self._keep(self._ledger, batch)
 
     async def _commit(self, places: Iterable[tuple[str, Any]]) -> dict[tuple[str, Any], str]:
-        """See `vgd_kernel.engine.context_store.Save`."""
+        """See `vgd_kernel.engine.state.context_store.Save`."""
         keys = [(REPLICATED, *place) for place in places]
         refusals = await asyncio.shield(self._write_values(keys))  # never left half done
         if self._failing:

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.engine.debugging.recording import Delivery, Recording
 from vgd_kernel.engine.node_recorder import MAX_MESSAGES
-from vgd_kernel.engine.recording import Delivery, Recording
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.expand import expand
 from vgd_kernel.model.message import SENDER, Message, as_given

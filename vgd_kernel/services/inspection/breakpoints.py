@@ -7,8 +7,8 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.debugger import HeldMessage, Place, compile_condition
-from vgd_kernel.engine.kept import ValueCache
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.debugging.debugger import HeldMessage, Place, compile_condition
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.expressions import Language
 from vgd_kernel.model.message import clone

@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.contexts import GLOBAL
-from vgd_kernel.engine.kept import ValueCache
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.model.preview import preview
 from vgd_kernel.model.serialise import from_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly

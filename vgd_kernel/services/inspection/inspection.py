@@ -7,8 +7,8 @@ from functools import cache
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.kept import ValueCache
-from vgd_kernel.engine.live import LiveFrames
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import StepMemory

@@ -24,7 +24,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Protocol
 
-from vgd_kernel.engine.kept import Path, part_at
+from vgd_kernel.engine.debugging.buffers import Path, part_at
 from vgd_kernel.model.deferred import Deferred, computed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.expand import Container

@@ -7,8 +7,8 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.engine.kept import ValueCache
-from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.deferred import Deferred, computed
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import Message, clone

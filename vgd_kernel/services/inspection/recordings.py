@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.kept import ValueCache
-from vgd_kernel.engine.recorder import Recorder
-from vgd_kernel.engine.recording import Recording
+from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.debugging.recorder import Recorder
+from vgd_kernel.engine.debugging.recording import Recording
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.model.preview import preview
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly

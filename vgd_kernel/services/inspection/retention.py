@@ -6,8 +6,8 @@ its sender and an input of its receivers.
 **Time.** The first messages of every port are always copied. After those, a port goes on while a
 budget of processor time lasts and no burst is passing. Then it is *paused*, which gives it back the
 code that it has when nobody observes. It is resumed for the last messages of a burst
-(`engine.burst_end`). While a canvas is attached, the budget grows by `TIME_SHARE` and paused ports
-are sampled; without one it does not, so a long run pays nothing.
+(`engine.scheduling.burst_end`). While a canvas is attached, the budget grows by `TIME_SHARE` and
+paused ports are sampled; without one it does not, so a long run pays nothing.
 
 **Memory.** Above the limit, earlier messages are dropped first. Then the last message of a port is
 cut to its beginning, oldest first. Numbers and counts always tell what is missing.
@@ -22,8 +22,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Literal
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.burst_end import TAIL
-from vgd_kernel.engine.running_node import RunningNode
+from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.scheduling.burst_end import TAIL
 from vgd_kernel.model.events import Displayed, Event
 from vgd_kernel.model.expand import Container
 from vgd_kernel.model.message import Message, as_given

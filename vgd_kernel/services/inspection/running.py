@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.commons import Offer
+from vgd_kernel.engine.execution.shared_state import Offer
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.faults import Fault, failures, summarize
 from vgd_kernel.model.network import HttpServer

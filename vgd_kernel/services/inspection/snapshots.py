@@ -14,7 +14,7 @@ from itertools import islice
 from types import FunctionType, ModuleType
 from typing import Any
 
-from vgd_kernel.engine.sizes import estimated_bytes
+from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.deferred import is_deferred
 from vgd_kernel.model.message import IMMUTABLE, SHARED_KEYS, Message, clone_value
 

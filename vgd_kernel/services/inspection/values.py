@@ -9,7 +9,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.engine.kept import Path, ValueCache
+from vgd_kernel.engine.debugging.buffers import Path, ValueCache
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.preview import picture_type, preview, table_rows
 from vgd_kernel.model.secrecy import redact

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine import DeployKind, Run, RunOptions, start
-from vgd_kernel.engine.contexts import GLOBAL, Contexts
+from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
 from vgd_kernel.features.nodered.admin.debug import switch_node
 from vgd_kernel.features.nodered.admin.inject import press_node
 from vgd_kernel.features.nodered.runtime.entries import accepted

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from vgd_kernel.engine.guard import SandboxSite
+from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.services.confinement.access import Access, GrantError, Subject
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.confinement.grants import Grants, SandboxChoice

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from vgd_kernel.engine.environment import Environment
+from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.features.kubernetes.operator.document import deployment_request, secret_variable
 from vgd_kernel.features.kubernetes.operator.spec import ResourceError, read_spec
 from vgd_kernel.model import FlowDocument, installed

@@ -16,7 +16,7 @@ from pandas.testing import assert_frame_equal
 from waiting import wait_until
 
 from vgd_kernel import Flow
-from vgd_kernel.engine.kept import ValueCache
+from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.plan import planner, process, sinks, sources, table, work

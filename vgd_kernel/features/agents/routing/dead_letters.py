@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
-from vgd_kernel.engine.snapshot import is_plain
+from vgd_kernel.engine.state.snapshot import is_plain
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone_value

@@ -19,8 +19,8 @@ from langchain_core.runnables import RunnableLambda
 from langgraph.graph import END, START, StateGraph
 from langgraph.types import Command, interrupt
 
-from vgd_kernel.engine.commons import to_record
-from vgd_kernel.engine.graph_steps import Outcome
+from vgd_kernel.engine.execution.graph_steps import Outcome
+from vgd_kernel.engine.execution.shared_state import to_record
 from vgd_kernel.model.graphs import GraphShape
 from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED, Message, clone
 from vgd_kernel.model.people import Question
@@ -59,7 +59,7 @@ class FlowMessage(TypedDict, total=False):
 
 
 class Steps(Protocol):
-    """Runs a graph's nodes; see `vgd_kernel.engine.graph_steps.GraphSteps`."""
+    """Runs a graph's nodes; see `vgd_kernel.engine.execution.graph_steps.GraphSteps`."""
 
     def describe(self, step: str) -> tuple[str, str]:
         """Return the type and the name of a step."""

@@ -7,7 +7,7 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING, cast
 
-from vgd_kernel.engine.node_context import NodeContext
+from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.features.ai.graph_model import GraphSettings
 from vgd_kernel.features.ai.graphs.packing import MessagePacker
 from vgd_kernel.features.ai.graphs.records import Records, Thread

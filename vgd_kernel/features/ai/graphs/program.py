@@ -12,7 +12,7 @@ from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
 from langgraph.pregel import Pregel
 from langgraph.types import Durability, Interrupt
 
-from vgd_kernel.engine.graph_steps import GraphSteps, Outcome
+from vgd_kernel.engine.execution.graph_steps import GraphSteps, Outcome
 from vgd_kernel.features.ai.graphs.drawn import DrawnGraph, node_name
 from vgd_kernel.features.ai.graphs.packing import MessagePacker
 from vgd_kernel.features.ai.graphs.saver import JournalSaver

@@ -11,9 +11,9 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, cast
 
-from vgd_kernel.engine.errors import error_text
-from vgd_kernel.engine.graph_steps import StepError
-from vgd_kernel.engine.node_context import NodeContext
+from vgd_kernel.engine.execution.graph_steps import StepError
+from vgd_kernel.engine.execution.node_context import NodeContext
+from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.features.ai.graph_model import GraphSettings
 from vgd_kernel.features.ai.graphs.approvals import resume_value
 from vgd_kernel.features.ai.graphs.loading import Loader

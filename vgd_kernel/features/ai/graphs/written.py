@@ -15,7 +15,7 @@ from langgraph.pregel import Pregel
 from langgraph.types import Command, Durability, Interrupt
 from pydantic import BaseModel
 
-from vgd_kernel.engine.errors import error_text
+from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.features.ai.graph_model import GraphSettings, reserved_keys
 from vgd_kernel.features.ai.graphs.approvals import as_approval
 from vgd_kernel.features.ai.graphs.code_module import execute

@@ -6,7 +6,7 @@ from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import AsyncExitStack, aclosing
 from typing import Any
 
-from vgd_kernel.engine.tracer import current_trace
+from vgd_kernel.engine.reporting.tracer import current_trace
 from vgd_kernel.features.ai.chat_models import ModelSettings, Turn
 from vgd_kernel.features.ai.models.failures import ignores_tools
 from vgd_kernel.features.ai.models.parameters import Parameters

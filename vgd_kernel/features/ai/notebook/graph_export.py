@@ -13,7 +13,7 @@ from langchain_core.runnables import RunnableLambda
 from langchain_core.runnables.config import ContextThreadPoolExecutor
 from langgraph.graph.state import CompiledStateGraph
 
-from vgd_kernel.engine.graph_steps import GraphSteps, Outcome
+from vgd_kernel.engine.execution.graph_steps import GraphSteps, Outcome
 from vgd_kernel.features.ai.graph_model import find_graphs
 from vgd_kernel.features.ai.graphs.drawn import Action, DrawnGraph, node_name
 from vgd_kernel.model.errors import FlowError

@@ -1,4 +1,4 @@
-// Node-RED's context stores, with values on loan from Python (../../../engine/loans.py).
+// Node-RED's context stores, with values on loan from Python (../../../engine/state/context_loans.py).
 //
 // Values are real objects here. Python recalls a key when one of its nodes needs it, and gets
 // copies of what has changed for its record: the larger a value, the less often. In between,

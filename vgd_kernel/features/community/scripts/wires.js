@@ -1,4 +1,4 @@
-// Wires between nodes stay in this process; ../../../engine/hosts.py is the other end.
+// Wires between nodes stay in this process; ../../../engine/execution/hosts.py is the other end.
 //
 // Node-RED routes and clones each message and calls the hooks of packages. Only the last step is
 // ours: a message for a Python node, which has a *stand-in* here, crosses the border. Of the others

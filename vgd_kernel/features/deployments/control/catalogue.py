@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from vgd_kernel.engine.environment import Environment
+from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.features.deployments.canary import (
     Split,
     canary_partition,

@@ -45,7 +45,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.condition import faults_of
 from vgd_kernel.features.deployments.control.machine_events import (
     NEVER_SEEN,

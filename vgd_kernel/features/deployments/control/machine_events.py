@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.replicas import Part
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.placement import WhenAlone

@@ -337,7 +337,7 @@ def _sum(nodes: list[Json]) -> Json:
 
 
 def _sum_metrics(nodes: list[Json]) -> Json:
-    """Return the metrics of a node (`vgd_kernel.engine.metrics`) over its replicas."""
+    """Return the metrics of a node (`vgd_kernel.engine.measurement.metrics`) over its replicas."""
     if len(nodes) == 1:
         return nodes[0]
     longest = {key: max(node[key] for node in nodes) for key in _MAX_METRICS}

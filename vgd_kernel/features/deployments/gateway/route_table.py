@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from itertools import takewhile
 from typing import Any
 
-from vgd_kernel.engine.environment import Environment
+from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.model.expand import expand
 from vgd_kernel.model.flow import Entry

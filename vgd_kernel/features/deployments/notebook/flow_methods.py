@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.pairs import read_labels
-from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout

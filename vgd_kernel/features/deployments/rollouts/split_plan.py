@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
-from vgd_kernel.engine.differences import References, differences
+from vgd_kernel.engine.planning.differences import References, differences
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.checks.cuts import contexts_of
 from vgd_kernel.model.errors import NodeConfigError

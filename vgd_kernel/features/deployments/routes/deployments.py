@@ -11,7 +11,7 @@ from vgd_server.base import Body, VGDHandler
 from vgd_server.people import person_of
 
 from vgd_kernel.app import Platform, check_flow
-from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.audit.differences import NODES, Facts, Hidden
 from vgd_kernel.features.audit.extension import StoredWatch, node_facts
 from vgd_kernel.features.deployments.control.machine_events import Move

@@ -46,8 +46,9 @@ class OutcomeTable:
     def seed_copy(self, copy: str, model: str) -> None:
         """Give a replica that is yet to start the stored contexts of another.
 
-        Names that start with a colon are not context stores (`vgd_kernel.engine.ledger`). They hold
-        node states and messages, which both replicas would process.
+        Names that start with a colon are not context stores
+        (`vgd_kernel.engine.state.change_tracker`). They hold node states and messages, which both
+        replicas would process.
         """
         with self._database.transaction() as connection:
             connection.execute(

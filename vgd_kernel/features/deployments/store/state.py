@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from vgd_kernel.system.sqlite import Database
 
 StateKey = tuple[str, str, str]
-"""Store, scope and key; see `vgd_kernel.engine.ledger`."""
+"""Store, scope and key; see `vgd_kernel.engine.state.change_tracker`."""
 
 
 @dataclass(frozen=True, slots=True)

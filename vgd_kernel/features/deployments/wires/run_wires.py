@@ -17,7 +17,7 @@ Sources that support it are acknowledged in the same way (`RunWires.beside`): an
 message of QoS 1 or 2 until then, in a persistent session (*clean session* off, a client ID).
 
 Messages that a node holds (delay, join, batch), or is slow with, are acknowledged once a checkpoint
-has stored them; see `vgd_kernel.engine.custody`.
+has stored them; see `vgd_kernel.engine.state.custody`.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.limits import Load
+from vgd_kernel.engine.delivery.limits import Load
 from vgd_kernel.features.deployments.wires.exchange import Exchange
 from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.features.deployments.wires.lane import when_all

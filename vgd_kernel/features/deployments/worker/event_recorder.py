@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any
 
-from vgd_kernel.engine.live import FRAMES_PER_SECOND
+from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged, to_records
 from vgd_kernel.services.exact import exact_parts, without_exact
 

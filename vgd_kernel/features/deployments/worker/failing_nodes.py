@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.errors import error_text
+from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.secrecy import redact

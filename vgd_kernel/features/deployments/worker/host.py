@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine import RunOptions
-from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.engine.guard import SandboxSite
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.activity import Activity
 from vgd_kernel.features.deployments.folders import folder_for_files, folder_on_worker
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S

@@ -9,8 +9,8 @@ from dataclasses import replace
 from typing import Any, Self
 
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.engine.differences import DeployKind
-from vgd_kernel.engine.live import FRAMES_PER_SECOND, LiveFrames
+from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND, LiveFrames
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.replicas import FIRST_DEVICE, replica_of
 from vgd_kernel.features.deployments.state_sync import HostedState
 from vgd_kernel.features.deployments.table_chunks import read_state

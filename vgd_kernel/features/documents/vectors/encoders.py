@@ -21,7 +21,7 @@ from weakref import WeakValueDictionary
 import numpy as np
 from numpy.typing import NDArray
 
-from vgd_kernel.engine.collector import trim_memory
+from vgd_kernel.engine.lifecycle.gc_control import trim_memory
 from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.documents.vectors.cores import one_core
 from vgd_kernel.features.documents.vectors.model_files import ModelFiles, model_files

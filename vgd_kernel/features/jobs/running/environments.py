@@ -10,8 +10,8 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from vgd_kernel.engine.execution.sandbox_guard import SandboxSite, guard_for
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.engine.guard import SandboxSite, guard_for
 from vgd_kernel.equipment import sandbox_site
 from vgd_kernel.features.environments.bundles import Bundle, collect
 from vgd_kernel.features.environments.cache import Cache

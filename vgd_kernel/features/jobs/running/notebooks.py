@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from vgd_kernel.engine.guard import PolicyGuard
-from vgd_kernel.engine.tracer import current_trace
+from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
+from vgd_kernel.engine.reporting.tracer import current_trace
 from vgd_kernel.features.jobs.kernel_launcher import rules_for
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import JobRunner, Outcome
@@ -85,9 +85,9 @@ class Notebooks:
         )
 
     def _values(
-        self, notebook: Path, given: Mapping[str, Any], offered: Mapping[str, Any]
+        self, notebook: Path, explicit: Mapping[str, Any], offered: Mapping[str, Any]
     ) -> dict[str, Any]:
-        """Return the values of a notebook's parameters: given, else offered, else the due time.
+        """Return the values of a notebook's parameters: explicit, else offered, else the due time.
 
         Raises:
             TargetError: It cannot be read.
@@ -95,8 +95,8 @@ class Notebooks:
         """
         known = notebook_parameters(read_notebook(notebook))
         if known is None:
-            return {**offered, **given}
-        values = {name: value for name, value in offered.items() if name in known} | dict(given)
+            return {**offered, **explicit}
+        values = {name: value for name, value in offered.items() if name in known} | dict(explicit)
         due = known.get(self._due_parameter)
         if due is not None and due.kind not in NOT_FOR_TIMES:
             values.setdefault(due.name, due_value(due, self._due_time))

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.engine.tracer import current_trace
+from vgd_kernel.engine.reporting.tracer import current_trace
 from vgd_kernel.features.jobs.model import ENDED
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import NotebookResult

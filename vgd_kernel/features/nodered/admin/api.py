@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from vgd_kernel.engine.contexts import MEMORY
+from vgd_kernel.engine.state.contexts import MEMORY
 from vgd_kernel.features.community.palette.manager import PaletteManager
 from vgd_kernel.features.nodered.admin.access import Access
 from vgd_kernel.features.nodered.admin.comms import Comms

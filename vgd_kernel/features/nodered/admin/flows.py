@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from vgd_kernel.engine.collector import collector, without_collector
+from vgd_kernel.engine.lifecycle.gc_control import collector, without_collector
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError

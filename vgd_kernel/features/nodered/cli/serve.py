@@ -151,7 +151,7 @@ def _spawn_early(arguments: argparse.Namespace) -> list[Waiting]:
 
 
 async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
-    from vgd_kernel.engine.collector import collector
+    from vgd_kernel.engine.lifecycle.gc_control import collector
     from vgd_kernel.features.nodered.admin.metrics import runtime_samples
     from vgd_kernel.features.nodered.flows_file import open_runtime
     from vgd_kernel.features.nodered.runtime import RuntimeFiles

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from itertools import count
 from typing import Any
 
-from vgd_kernel.engine.live import FRAMES_PER_SECOND
+from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND
 from vgd_kernel.features.nodered.admin.access import UnauthorizedError
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.editor.viewer import Viewer

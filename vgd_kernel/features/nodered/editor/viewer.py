@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.live import LiveFrames
+from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.model.faults import failures
 from vgd_kernel.model.message import Message

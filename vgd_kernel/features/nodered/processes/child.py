@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Protocol
 
-from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.nodered.admin.encoding import Encoded
 from vgd_kernel.features.nodered.processes.link import Link, LinkError
 from vgd_kernel.features.nodered.processes.values import Value

@@ -12,8 +12,8 @@ from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.engine.collector import collector
-from vgd_kernel.engine.differences import DeployKind
+from vgd_kernel.engine.lifecycle.gc_control import collector
+from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.nodered.admin.context_query import ContextQuery
 from vgd_kernel.features.nodered.admin.encoding import encode
 from vgd_kernel.features.nodered.processes.link import Link

@@ -14,12 +14,12 @@ from dataclasses import asdict, dataclass
 from typing import Any, cast
 
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow
-from vgd_kernel.engine.contexts import GLOBAL
-from vgd_kernel.engine.deployment import Deployed
-from vgd_kernel.engine.differences import DeployKind, References, differences
-from vgd_kernel.engine.islands import Guarantees, find_islands
-from vgd_kernel.engine.snapshot import HELD
+from vgd_kernel.engine.lifecycle.deployment import Deployed
+from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow
+from vgd_kernel.engine.planning.differences import DeployKind, References, differences
+from vgd_kernel.engine.planning.islands import Guarantees, find_islands
+from vgd_kernel.engine.state.contexts import GLOBAL
+from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.features.nodered.processes.child import Child
 from vgd_kernel.features.nodered.processes.planner import MAIN, ProcessPlan, plan_processes
 from vgd_kernel.features.nodered.processes.values import Value, owners_of, park, put, take

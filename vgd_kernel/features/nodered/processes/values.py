@@ -13,9 +13,9 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.contexts import Contexts
-from vgd_kernel.engine.ledger import STATES, Key
-from vgd_kernel.engine.snapshot import HELD
+from vgd_kernel.engine.state.change_tracker import STATES, Key
+from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.expand import Expanded
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.serialise import to_jsonable

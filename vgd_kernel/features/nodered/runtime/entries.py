@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from vgd_kernel.engine.collector import without_collector
+from vgd_kernel.engine.lifecycle.gc_control import without_collector
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, check_entries
 from vgd_kernel.services.json_text import read_json

@@ -15,8 +15,8 @@ from functools import partial
 from typing import Any, Literal
 
 from vgd_kernel.engine import Run, RunOptions, start
-from vgd_kernel.engine.collector import collector
-from vgd_kernel.engine.ledger import StateKeeper
+from vgd_kernel.engine.lifecycle.gc_control import collector
+from vgd_kernel.engine.state.change_tracker import StateKeeper
 from vgd_kernel.features.community.renewals import CredentialsFile
 from vgd_kernel.features.nodered.runtime.entries import accepted, read_entries
 from vgd_kernel.features.nodered.runtime.errors import RefusedError

@@ -7,7 +7,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine.contexts import MEMORY
+from vgd_kernel.engine.state.contexts import MEMORY
 from vgd_kernel.features.nodered.runtime import RuntimeFiles
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts import ContextStores

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine.context_store import UnlistedValues
+from vgd_kernel.engine.state.context_store import UnlistedValues
 from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.settings import Settings

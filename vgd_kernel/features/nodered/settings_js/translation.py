@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from vgd_kernel.engine.context_store import UnlistedValues
+from vgd_kernel.engine.state.context_store import UnlistedValues
 from vgd_kernel.features.community.package_rules import PackageRules
 from vgd_kernel.features.community.user_settings import UserSettings
 from vgd_kernel.features.nodered.settings import ServeSettings

@@ -15,7 +15,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine.compile import NodePlan, Plan, compile_flow, flow_policy
+from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow, flow_policy
 from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
 from vgd_kernel.features.tables.inspection.upstream import (
     LastMessages,

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.engine.compile import NodePlan, Plan
+from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview, Previews
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.confinement_rules import check_allowed

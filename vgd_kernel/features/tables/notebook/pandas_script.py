@@ -17,8 +17,8 @@ from graphlib import CycleError, TopologicalSorter
 from pathlib import PurePath
 from typing import Any
 
-from vgd_kernel.engine import node_context
-from vgd_kernel.engine.compile import NodePlan, compile_flow
+from vgd_kernel.engine.execution import node_context
+from vgd_kernel.engine.planning.compile import NodePlan, compile_flow
 from vgd_kernel.features.tables.nodes import _helpers
 from vgd_kernel.features.tables.nodes._frames import rows_code, to_frame
 from vgd_kernel.features.tables.nodes._step import TableStep

@@ -1,0 +1,231 @@
+"""A running node: its plan, compiled input and outputs, and counters."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import lru_cache, partial
+from types import CellType
+from typing import Any
+
+from vgd_kernel.engine.delivery.part_ids import PartIds
+from vgd_kernel.engine.planning.compile import NodePlan
+from vgd_kernel.engine.scheduling.ports import Inbox, Port, Target
+from vgd_kernel.engine.scheduling.sampling import Samples
+from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.model.message import SENDER, Message
+from vgd_kernel.model.node_names import display_name, name_and_type
+
+Tap = Callable[[Message], None]
+
+OutputTap = Callable[[int, Sequence[Message]], None]
+"""Takes the number of an output and messages that have just left it."""
+
+Refuse = Callable[[str, Message], None]
+"""Takes the ID of a node that is not running, and a message for it."""
+
+Nodes = Mapping[str, "RunningNode"]
+"""Running nodes by id."""
+
+LISTENERS = frozenset({"catch", "complete", "link in", "status"})
+"""No wire leads to these nodes, yet their messages come from inside the flow."""
+
+
+@lru_cache(maxsize=1024)  # pydantic takes microseconds to miss an attribute
+def _knows_senders(cls: Any) -> bool:
+    return bool(getattr(cls, "knows_senders", False))
+
+
+class RunningNode:
+    """A node of a run. It remains the same object, with the same inbox, across restarts.
+
+    Attributes:
+        extra: The number of messages that did not arrive over a current wire.
+        from_former_wires: The part of ``extra`` that arrived over earlier wires.
+        handler: The result of the node's ``start``; None until it has started.
+        target: The handler with its wrappers; None until the node has started.
+        ports: Empty until the node is connected, which is deferred for a lazy start.
+        sent_before: The counts of its earlier ports.
+        fire: The inbox for its due timers.
+        samples: None until something has been measured.
+        refuse: If set, takes the messages sent to the plan's dead ends.
+        on_given: If set, sees the messages that arrive without a wire.
+    """
+
+    __slots__ = (
+        "errors", "extra", "fire", "from_former_wires", "handler", "id", "inbox", "on_given",
+        "output_tap", "part_ids", "plan", "ports", "refuse", "samples", "sent_before", "taps",
+        "target",
+    )  # fmt: skip
+
+    def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
+        self.plan = plan
+        self.id = plan.id
+        self.inbox = inbox
+        self.ports: tuple[Port, ...] = ()
+        self.sent_before: tuple[int, ...] = ()
+        self.errors = 0
+        self.extra = self.from_former_wires = 0
+        self.on_given: Callable[[Sequence[Message]], None] | None = None
+        self.handler: Target | None = None
+        self.target: Target | None = None
+        self.fire: Inbox | None = None
+        self.taps: tuple[Tap, ...] = ()
+        self.output_tap: OutputTap | None = None
+        self.samples: Samples | None = None
+        self.part_ids: PartIds | None = None
+        self.refuse: Refuse | None = None
+
+    @property
+    def type(self) -> str:
+        return self.plan.type
+
+    @property
+    def name(self) -> str:
+        return self.plan.name
+
+    @property
+    def display_name(self) -> str:
+        """The node's name in logs and errors."""
+        return display_name(self.id, self.name, self.type)
+
+    @property
+    def group(self) -> str:
+        return self.plan.group
+
+    def connect(self, nodes: Nodes, scheduler: Scheduler) -> None:
+        """Compile the output ports; after a restart they continue the earlier counts."""
+        self.ports = tuple(
+            scheduler.port(self._inboxes(self.plan, index, nodes), count)
+            for index, count in enumerate(self.sent[: len(self.plan.wires)])
+        )
+        if self.output_tap is not None:
+            self.tap_outputs(self.output_tap)
+
+    def tap_outputs(self, tap: OutputTap | None) -> None:
+        """Set or remove the tap of its present and future ports."""
+        self.output_tap = tap
+        for number, port in enumerate(self.ports):
+            port.set_tap(None if tap is None else partial(tap, number))
+
+    @property
+    def sent(self) -> tuple[int, ...]:
+        """The number of messages sent, per port."""
+        if self.ports:
+            return tuple(port.sent for port in self.ports)
+        count = len(self.plan.wires)
+        return (*self.sent_before[:count], *[0] * (count - len(self.sent_before)))
+
+    def disconnect(self, nodes: Nodes) -> None:
+        """Drop the node's future output; its receivers keep their counts."""
+        self._rewire(nodes, None, nodes)
+        self.sent_before, self.ports = self.sent, ()
+
+    def rewire(self, plan: NodePlan, before: Nodes, nodes: Nodes) -> None:
+        """Switch the running node to a plan with different wires, ignoring any added ports.
+
+        ``before`` and ``nodes`` are the running nodes of the old and the new plan.
+        """
+        self._rewire(before, plan, nodes)
+        self.plan = plan
+
+    def _rewire(self, before: Nodes, plan: NodePlan | None, nodes: Nodes) -> None:
+        for index, port in enumerate(self.ports):
+            for id in self.plan.wires[index] if index < len(self.plan.wires) else ():
+                if id in before:
+                    before[id].extra += port.sent_since_wired
+                    before[id].from_former_wires += port.sent_since_wired
+            port.wire(self._inboxes(plan, index, nodes) if plan and index < len(plan.wires) else ())
+
+    def _inboxes(self, plan: NodePlan, port: int, nodes: Nodes) -> tuple[Inbox, ...]:
+        """Return where the wires of a port end; the dead ends come last."""
+        inboxes = [nodes[id].inbox_for(self.id) for id in plan.wires[port]]
+        if plan.dead_ends and self.refuse is not None:
+            inboxes += [DeadEnd(partial(self.refuse, id)) for id in plan.dead_ends[port]]
+        return tuple(inboxes)
+
+    def inbox_for(self, sender: str) -> Inbox:
+        """Return the end of a wire from a node to this one."""
+        cls: Any = type(self.plan.config)
+        return SenderInbox(self.inbox, sender) if _knows_senders(cls) else self.inbox
+
+    def receive(self, item: Any) -> None:
+        """Handle a message synchronously, without a wire, like Node-RED's ``node.receive``."""
+        self.extra += 1
+        if self.on_given is not None:
+            self.on_given((item,))
+        self.inbox.target(item)
+
+    def measured(self) -> Samples:
+        """Return the node's samples, creating them if necessary."""
+        if self.samples is None:
+            self.samples = Samples()
+        return self.samples
+
+    def source(self) -> dict[str, Any]:
+        """Return the ``source`` object of the node's error, status and completion messages.
+
+        As in Node-RED an empty name is omitted, unless the class sets ``shows_empty_name``.
+        """
+        plan = self.plan
+        shown = plan.name or (
+            "name" in plan.entry and getattr(plan.config, "shows_empty_name", False)
+        )
+        named = {"name": self.name} if shown else {}
+        return {"id": self.id, "type": self.type, **named}
+
+    def __str__(self) -> str:
+        """Return the node's description for error messages."""
+        return f"node {name_and_type(self.display_name, self.type)}"
+
+
+class SenderInbox(Inbox):
+    """The end of one wire, which adds the sender's ID to each message.
+
+    A node type whose wires have different meanings, such as a join, opts in with ``knows_senders:
+    ClassVar[bool] = True``. Other wires pay nothing.
+    """
+
+    __slots__ = ("_inbox", "_sender")
+
+    def __init__(self, inbox: Inbox, sender: str) -> None:
+        self._inbox = inbox
+        self._sender = sender
+
+    @property
+    def cell(self) -> CellType:  # type: ignore[override]  # it is only read
+        """A cell that no port shares, so that none takes the short cut past `deliver`."""
+        return CellType()
+
+    @property
+    def deliver(self) -> Callable[[Any], None]:
+        """The function that queues one message for the node."""
+        return lambda msg: self._inbox.deliver({**msg, SENDER: self._sender})
+
+    @property
+    def target(self) -> Target:
+        """The function that passes one message to the node synchronously."""
+        return lambda msg: self._inbox.target({**msg, SENDER: self._sender})
+
+
+class DeadEnd(Inbox):
+    """The end of a wire to a node that was left out of the plan; nothing is queued for it."""
+
+    __slots__ = ("_refuse",)
+
+    def __init__(self, refuse: Target) -> None:
+        self._refuse = refuse
+
+    @property
+    def cell(self) -> CellType:  # type: ignore[override]  # it is only read
+        """A cell that no port shares, so that none takes the short cut past `deliver`."""
+        return CellType()
+
+    @property
+    def deliver(self) -> Callable[[Any], None]:
+        """The function that rejects one message synchronously."""
+        return self._refuse
+
+    @property
+    def target(self) -> Target:
+        """The same as `deliver`."""
+        return self._refuse

@@ -1,0 +1,99 @@
+"""Finds a run's faults, and the failed nodes that block a message's path."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.reporting.readiness import is_source
+from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.guests import Guest
+from vgd_kernel.model.missing_imports import with_import_advice
+from vgd_kernel.model.wiring import wires_of
+
+IsEnd = Callable[[Mapping[str, Any]], bool]
+"""Returns whether a node's entry is one of a message's destinations."""
+
+
+def left_out(world: World) -> dict[str, tuple[Problem, ...]]:
+    """Return the errors of each node that is not in the plan or whose start has raised, by id."""
+    plan, reasons = world.plan, dict[str, tuple[Problem, ...]]()
+    for problem in plan.problems:
+        is_absent = problem.node not in plan.nodes and problem.node not in plan.flow.containers
+        if problem.severity == "error" and is_absent:
+            reasons[problem.node] = (*reasons.get(problem.node, ()), problem)
+    return reasons | dict(world.commons.left_out)
+
+
+def faults(world: World) -> tuple[Fault, ...]:
+    """Return one fault for each node that does not work, or is still starting."""
+    missing = left_out(world)
+    by_node = {id: _left_out_fault(world, id, missing) for id, each in missing.items() if each}
+    for id, problems in world.plan.findings.items():
+        # It runs without the wrong field, as in Node-RED; for a source that may be its schedule.
+        node = world.nodes.get(id)
+        errors = [problem for problem in problems if problem.severity == "error"]
+        if (
+            errors
+            and node is not None
+            and is_source(node)
+            and not isinstance(node.plan.config, Guest)
+        ):
+            by_node.setdefault(id, Fault.of_problem(errors[0], "not-started"))
+    for fault in world.commons.readiness.faults(world.nodes):
+        by_node.setdefault(fault.node, fault)
+    return tuple(replace(each, cause=with_import_advice(each.cause)) for each in by_node.values())
+
+
+def _left_out_fault(world: World, id: str, missing: Mapping[str, tuple[Problem, ...]]) -> Fault:
+    """Return why a node was left out, followed by the reason of its failed config node."""
+    fault, entry = Fault.of_problem(missing[id][0]), world.plan.flow.nodes.get(id, {})
+    texts = (value for key, value in entry.items() if isinstance(value, str) and key != "name")
+    used = (value for value in texts if value != id)
+    cause = fault.cause
+    if config := next(filter(missing.get, used), None):
+        cause = f"{cause.rstrip('.')}. {Fault.of_problem(missing[config][0])}"
+    return Fault(id, fault.type, str(entry.get("name") or fault.name), fault.kind, cause)
+
+
+def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True) -> Fault | None:
+    """Return the fault of a left-out node between node ``start`` and its destinations.
+
+    With ``is_certain``, return it only if there is no other path to a destination.
+    """
+    if not world.commons.left_out and not world.plan.problems:
+        return None
+    missing, entries = left_out(world), world.plan.flow.nodes
+    if not missing:
+        return None
+    if missing.get(start):
+        return _left_out_fault(world, start, missing)
+    if is_certain:
+        # Complete nodes and wires to other workers are paths too. Catch nodes are not: a node that
+        # was left out drops its messages without an error.
+        listeners = [id for id, node in world.nodes.items() if node.type == "complete"]
+        for id in _reached(entries, [start, *listeners], missing):
+            config = world.nodes[id].plan.config if id in world.nodes else None
+            if id not in missing and (is_end(entries[id]) or (config and config.spec.hidden)):
+                return None
+    for id in _reached(entries, [start], missing):
+        if missing.get(id) and any(is_end(entries[end]) for end in _reached(entries, [id], ())):
+            return _left_out_fault(world, id, missing)
+    return None
+
+
+def _reached(
+    entries: Mapping[str, Mapping[str, Any]], starts: Iterable[str], stops: Collection[str]
+) -> list[str]:
+    """Return the IDs of the nodes reachable by wires, nearest first, not passing ``stops``."""
+    ordered = [id for id in starts if id in entries]
+    seen = set(ordered)
+    for id in ordered:
+        for _, target in () if id in stops else wires_of(entries[id]):
+            if target in entries and target not in seen:
+                seen.add(target)
+                ordered.append(target)
+    return ordered

@@ -1,0 +1,304 @@
+"""Connects a run to the Node.js host of its community nodes (`vgd_kernel.model.guests`)."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Callable, Collection, Coroutine, Iterable, Mapping
+from contextlib import suppress
+from typing import Any
+
+from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.execution.node_context import NodeContext
+from vgd_kernel.engine.execution.targets import ignore, tapped
+from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.planning.compile import Plan, flow_policy
+from vgd_kernel.engine.planning.islands import Guarantees, Islands, find_islands
+from vgd_kernel.engine.scheduling.clock import LoopClock
+from vgd_kernel.engine.scheduling.ports import Port, Target
+from vgd_kernel.engine.state.context_loans import Loans
+from vgd_kernel.model.confinement import TRUSTED, Policy
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.events import LogLevel
+from vgd_kernel.model.faults import START_LIMIT_S
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.folders import NO_FOLDER, FlowFolder
+from vgd_kernel.model.guests import Host, Interest, NodeRedDemand, StandingPackages, WatchState
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.node import Receive
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.services import FlowLimits
+
+_LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-listener"})
+_IDLE_POLL_S = 0.02
+_ANSWER_S = 1.0
+"""The minimum time that the host gets to report whether it is idle."""
+
+
+class Hosts:
+    """Creates the host when its first node starts; implements `RunView`.
+
+    Attributes:
+        islands: The part of the current plan that the host runs.
+    """
+
+    def __init__(
+        self,
+        world: World,
+        registry: Registry,
+        is_hooked: Callable[[], bool],
+        python_target: Callable[[RunningNode], Target],
+    ) -> None:
+        """``python_target`` starts the Python implementation of a hosted node."""
+        self._world, self._registry = world, registry
+        self._is_hooked, self._python_target = is_hooked, python_target
+        self._host: Host | None = None
+        self._in_python: dict[str, Target] = {}
+        self._services = world.services
+        self._placed: tuple[Plan, Islands] | None = None
+        self.islands = Islands()
+
+    def islands_of(self, plan: Plan) -> Islands:
+        """Return the part of a plan that this run would give to Node-RED."""
+        if self._placed is None or self._placed[0] is not plan:
+            demand = self._services.get(NodeRedDemand)
+            islands = Islands()
+            if demand or plan.has_guests:
+                promises = Guarantees(
+                    is_confined=self._is_confined(plan),
+                    keeps_state=self._world.commons.keeper is not None,
+                    is_deployed=self._world.custody.is_available,
+                    has_folder=self.folder() is not NO_FOLDER,
+                    guards_code=not self._services.get(FlowLimits, FlowLimits()).code_files,
+                    has_virtual_time=not isinstance(self._world.clock, LoopClock),
+                )
+                islands = find_islands(plan, promises, demand and demand.reason)
+            self._placed = plan, islands
+        return self._placed[1]
+
+    def _is_confined(self, plan: Plan) -> bool:
+        return flow_policy(plan, self._services.get(Policy, TRUSTED)).confined
+
+    def standing_packages(self) -> Collection[str]:
+        """Return the packages to load even if no node uses them; a sandbox allows none."""
+        standing = self._services.get(StandingPackages)
+        names = standing.names() if standing else ()
+        return () if names and self._is_confined(self._world.plan) else names
+
+    async def ask_admin(self, method: str, path: str, body: str = "", type: str = "") -> Any:
+        """Answer a request of a node's original form; the node need not be deployed."""
+        if self._host is None:
+            self.changed()  # the first package may have been installed since the start
+        if self._host is None:
+            raise FlowError("No community package is loaded. Deploy one of its nodes first.")
+        return await self._host.ask_admin(method, path, body, type)
+
+    def admit(self, node: RunningNode, ctx: NodeContext) -> Receive | None:
+        """Start a node in the host."""
+        if self._host is None:
+            self._host = self._registry.guests.host(self)
+        self._in_python.pop(node.id, None)
+        for port in node.ports:
+            port.on_observed = self.watching_changed
+        return self._host.admit(node.plan.config, ctx)
+
+    def changed(self) -> None:
+        """Notify the host that a start or deployment has started all its nodes."""
+        if self._host is None and self.standing_packages():
+            self._host = self._registry.guests.host(self)
+        if self._host is not None:
+            self._host.changed()
+
+    def watching_changed(self) -> None:
+        """Notify the host that taps, observers or hooks have changed."""
+        if self._host is not None:
+            self._host.watching_changed()
+
+    async def wait_listening(self) -> None:
+        """Wait until the host has started its nodes, if they or packages may add routes."""
+        kinds = (self._world.plan.nodes[id].builtin_type for id in self.islands.hosted)
+        if self._host is not None and (_LISTENING.intersection(kinds) or self.standing_packages()):
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._host.wait_started(), START_LIMIT_S)
+
+    async def wait_idle(self, timeout_s: float | None) -> bool:
+        """Wait until the run and its host are idle; return False on timeout."""
+        activity, now = self._world.activity, asyncio.get_running_loop().time
+        until_s = math.inf if timeout_s is None else now() + timeout_s
+        while await activity.wait_idle(None if timeout_s is None else until_s - now()):
+            if self._host is None:
+                return True
+            begun = activity.begun
+            try:
+                limit_s = None if timeout_s is None else max(_ANSWER_S, until_s - now())
+                is_idle = await asyncio.wait_for(self._host.is_idle(), limit_s)
+            except TimeoutError:
+                break
+            if is_idle and activity.idle and activity.begun == begun:
+                return True
+            if now() >= until_s:
+                break
+            await asyncio.sleep(0 if is_idle else _IDLE_POLL_S)
+        return False
+
+    async def close(self) -> None:
+        """Stop the host, after the nodes have closed and before contexts are written."""
+        if self._host is not None:
+            await self._host.close()
+
+    # wires
+
+    def watching(self) -> WatchState:
+        """Return what the host must report now."""
+        world, reports = self._world, self._world.reports
+        is_stepping = self._is_hooked() or world.custody.has_stable_ids or world.queue.paused
+        hosted = [node for id, node in world.nodes.items() if id in self.islands.hosted]
+        ports = {}
+        for node in hosted:
+            ports[node.id] = [Interest.COPIES if node.taps else Interest(bool(node.on_given))]
+            for port, wires in zip(node.ports, node.plan.wires, strict=False):
+                ports[node.id].append(
+                    Interest.STEPS if is_stepping else self._interest(port, wires)
+                )
+        heard = [id for id in ports if reports.completed or id in reports.routing.completes]
+        is_shown = any(port.observer for node in hosted for port in node.ports)
+        return WatchState(
+            ports, heard, is_stepping, world.custody.is_on, reports.routing.has_statuses, is_shown
+        )
+
+    def _interest(self, port: Port, wires: Iterable[str]) -> Interest:
+        if port.tap or getattr(port.observer, "needs_all", False) or self._tapped(wires):
+            return Interest.COPIES
+        return Interest.SAMPLES if port.is_observed else Interest.COUNTS
+
+    def _tapped(self, ids: Iterable[str]) -> list[RunningNode]:
+        nodes = (self._world.nodes.get(id) for id in ids if id in self.islands.hosted)
+        return [node for node in nodes if node is not None and node.taps]
+
+    def count(self, id: str, port: int, count: int, last: Message | None = None) -> None:
+        """Count messages that the host has delivered itself, and show the last to observers."""
+        node = self._world.nodes.get(id)
+        if node is None:
+            return
+        if port < 0:
+            node.extra += count
+        elif port < len(node.ports):
+            node.ports[port].add(count)
+        elif port < len(node.sent_before):  # it is being restarted
+            node.sent_before = tuple(
+                n + count * (i == port) for i, n in enumerate(node.sent_before)
+            )
+        if last is None or port >= min(len(node.ports), len(node.plan.wires)):
+            return
+        if port >= 0:
+            node.ports[port].show((last,))
+        elif node.on_given is not None:
+            node.on_given((last,))
+        else:
+            self.watching_changed()
+        for receiver in self._tapped((id,) if port < 0 else node.plan.wires[port]):
+            tapped(receiver.taps, ignore)(last)
+
+    def resume_parts(self, id: str, msg: Message, counts: dict[int, int]) -> None:
+        """Make a node number its next outputs for an input with one delivery's counts."""
+        if (node := self._world.nodes.get(id)) is not None and node.part_ids is not None:
+            node.part_ids.resume(msg, counts)
+
+    def deliver(self, sender: str, id: str, msg: Message) -> None:
+        """Queue a message for a node."""
+        if (node := self._world.nodes.get(id)) is not None:
+            node.inbox_for(sender).deliver(msg)
+            self._world.limits.has_room(node.plan.container)  # makes it count what is queued
+
+    def handle(self, id: str, msg: Message) -> None:
+        """Let Python's version of a hosted core node handle a message."""
+        node = self._world.nodes.get(id)
+        if node is None or node.target is None or id not in self.islands.hosted:
+            self.deliver("", id, msg)
+        else:
+            NodeContext(self._world, node).soon(self._handle, node, msg)
+
+    def _handle(self, node: RunningNode, msg: Message) -> None:
+        try:
+            if node.id not in self._in_python:
+                self._in_python[node.id] = self._python_target(node)
+            self._in_python[node.id](msg)
+        except Exception as error:  # noqa: BLE001 - the boundary of a node
+            self._world.reports.error(node, error, msg)
+
+    # the flow
+
+    def entries(self) -> Mapping[str, Entry]:
+        """Return the nodes that run."""
+        entries = {}
+        for id, node in self._world.plan.nodes.items():
+            config, entry = node.config, {**node.entry, "wires": [*map(list, node.wires)]}
+            if config is not None and node.builtin_type and id in self.islands.hosted:
+                explicit = config.model_fields_set - config.absent.keys()  # Node-RED upgrades these
+                fields = config.model_dump(
+                    mode="json", by_alias=True, exclude=explicit, warnings=False
+                )
+                defaults = {key: value for key, value in fields.items() if value not in (None, "")}
+                entry = defaults | entry | {"type": node.builtin_type}
+            if config is not None and config.spec.config:
+                del entry["wires"]
+            entries[id] = entry
+        return entries
+
+    def document(self) -> Iterable[Mapping[str, Any]]:
+        """Return the entries as the author wrote them."""
+        return self._world.plan.document
+
+    def folder(self) -> FlowFolder:
+        """Return the folder of the run."""
+        folder: FlowFolder = self._world.services.get(FlowFolder, NO_FOLDER)
+        return folder
+
+    def services(self) -> Mapping[type, Any]:
+        """Return the services of the run."""
+        return self._world.services
+
+    def process_environment(self) -> Mapping[str, str]:
+        """Return the variables that the run's processes get."""
+        return self._world.plan.environment.process
+
+    def containers(self) -> Mapping[str, tuple[str, str | None]]:
+        """Return the name and the parent of each tab and subflow instance."""
+        return {
+            id: (str(each.entry.get("label") or each.entry.get("name") or ""), each.parent)
+            for id, each in self._world.plan.flow.containers.items()
+        }
+
+    def context(self, id: str) -> NodeContext | None:
+        """Return the context of a node."""
+        node = self._world.nodes.get(id)
+        return None if node is None else NodeContext(self._world, node)
+
+    def lend_contexts(
+        self, recall: Callable[..., None], remove: Callable[[str, str], None]
+    ) -> Loans:
+        """Lend the contexts to a process of the host."""
+        return Loans(self._world.contexts, recall, remove)
+
+    def env(self, container: str, group: str, name: str) -> Any:
+        """Return an environment value of a container or a group."""
+        return self._world.plan.environment.scope({"z": container, "g": group}).get(name)
+
+    def report_loading(self, id: str, text: str) -> None:
+        """Report that a guest is not started in its host yet."""
+        self._world.commons.readiness.loading(id, text)
+
+    def report_loaded(self, id: str, failure: str = "") -> None:
+        """Report that the host has started a guest, or why the guest does not run."""
+        if (node := self._world.nodes.get(id)) is not None:
+            self._world.commons.readiness.loaded(node, failure)
+
+    def log(self, level: LogLevel, text: str) -> None:
+        """Write a line that belongs to no node."""
+        self._world.reports.log(None, level, text)
+
+    def spawn(self, work: Coroutine[Any, Any, None]) -> None:
+        """Keep the run busy while a coroutine runs."""
+        task = self._world.activity.spawn(work, owner="the community node host")
+        if task is not None:  # a task that is cancelled before its first step leaves its work open
+            task.add_done_callback(lambda task: work.close())

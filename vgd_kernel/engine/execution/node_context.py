@@ -1,0 +1,481 @@
+"""The ``ctx`` that a node gets when it starts: the engine's `model.context.Context`."""
+
+from __future__ import annotations
+
+from collections.abc import (
+    Awaitable,
+    Callable,
+    Collection,
+    Coroutine,
+    Iterable,
+    Mapping,
+    MutableMapping,
+)
+from functools import partial
+from itertools import count
+from typing import Any, TypeVar, cast
+
+from vgd_kernel.engine.delivery.emit import Emit, make_emit
+from vgd_kernel.engine.delivery.links import Answer, catches_may_return
+from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.execution import diagnosis
+from vgd_kernel.engine.execution.graph_steps import GraphSteps
+from vgd_kernel.engine.execution.sandbox_guard import guard_for
+from vgd_kernel.engine.execution.shared_state import CooperationMixin, SharedRunState
+from vgd_kernel.engine.execution.world import Closer, World
+from vgd_kernel.engine.planning.compile import NodePlan
+from vgd_kernel.engine.reporting.errors import error_text
+from vgd_kernel.engine.scheduling.timers import QueuedCall
+from vgd_kernel.model.confinement import TRUSTED
+from vgd_kernel.model.confinement_rules import is_allowed
+from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.events import DebugMessage, Displayed, LogLevel, StatusFill, StatusShape
+from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.guard import Guard
+from vgd_kernel.model.holding import Deliveries, Release
+from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
+from vgd_kernel.model.node import Node
+from vgd_kernel.model.pieces import Pieces
+from vgd_kernel.model.placement import placement_of
+from vgd_kernel.model.witness import StreamObserver
+
+ServiceT = TypeVar("ServiceT")
+
+
+def _drop(msg: Message) -> None:
+    """Discard a message of a node without outputs."""
+
+
+class NodeContext(CooperationMixin):
+    """One node's access to the run; `vgd_kernel.model.context.Context` documents each method."""
+
+    __slots__ = (
+        "_emit", "_node", "_world", "flow_id", "id", "name", "new_id", "node_type",
+        "now", "outputs", "random", "run_name", "send", "time",
+    )  # fmt: skip
+
+    def __init__(self, world: World, node: RunningNode) -> None:
+        self._world = world
+        self._node = node
+        self.id = node.id
+        self.node_type = node.type
+        self.name, self.run_name = node.name, world.run_name
+        self.flow_id = node.plan.container
+        self.outputs: tuple[Send, ...] = tuple(port.send for port in node.ports)
+        if node.part_ids is not None and node.part_ids.is_stream:
+            self.outputs = tuple(map(node.part_ids.sending, self.outputs, count()))
+        self.send: Send = self.outputs[0] if self.outputs else _drop
+        self._emit: Emit | None = None
+        self.now, self.time = world.clock.now, world.clock.time
+        self.random, self.new_id = world.rng.random, world.new_id
+
+    @property
+    def commons(self) -> SharedRunState:
+        return self._world.commons
+
+    @property
+    def emit(self) -> Emit:
+        """The function that sends Node-RED's return shapes; created on first use."""
+        if self._emit is None:
+            self._emit = make_emit(self._node.ports, self._world.new_id, self.error)
+            if (part_ids := self._node.part_ids) is not None:
+                self._emit = part_ids.emitting(self._emit, lambda: [*map(bool, self.wire_counts)])
+        return self._emit
+
+    def send_all(self, msgs: Iterable[Message]) -> None:
+        """Send messages to port 0, in order."""
+        if self._node.ports:
+            if self._node.part_ids is not None:
+                msgs = self._node.part_ids.numbering(msgs)
+            self._world.send_all(self._node, iter(msgs))
+
+    def done(self, msg: Message) -> None:
+        """Report that a message has been fully handled."""
+        reports = self._world.reports
+        if reports.completed is not None:
+            reports.completed(self._node, msg, None)
+        completes = reports.routing.completes
+        if completes and self.id in completes:
+            reports.routing.complete(self._node, msg)
+
+    def done_all(self, msgs: Iterable[Message]) -> None:
+        """Report that messages have been fully handled."""
+        reports = self._world.reports
+        if reports.completed is not None or self.id in reports.routing.completes:
+            for msg in msgs:
+                self.done(msg)
+
+    def error(self, error: str | BaseException, msg: Message | None = None) -> None:
+        """Report an error, to the catch nodes when there is a message."""
+        self._world.reports.error(self._node, error, msg)
+
+    def log(self, text: str, *, level: LogLevel = "info", msg: Message | None = None) -> None:
+        """Write a line to the log of the run."""
+        self._world.reports.log(self._node, level, text, msg)
+
+    def status(
+        self,
+        fill: StatusFill = "",
+        shape: StatusShape = "",
+        text: str = "",
+        *,
+        details: Mapping[str, Any] | None = None,
+    ) -> None:
+        """Show a status beside the node; without arguments clear it."""
+        self._world.reports.status(self._node, fill, shape, text, details or {})
+
+    def debug(self, msg: Message, value: Any, property: str) -> None:
+        """Show a message in the debug panel; costs nothing without an observer."""
+        reports = self._world.reports
+        if reports.shows_debug:
+            copied = clone(msg)
+            copied.pop(READ_FROM, None)
+            shown = copied if value is msg else clone_value(value)
+            time_s = self._world.clock.time()
+            reports.tell(DebugMessage(self.id, self.name, copied, shown, property, time_s))
+
+    def display(self, bundle: dict[str, Any]) -> None:
+        """Show a Jupyter MIME bundle beside the node and in the notebook."""
+        self._world.reports.tell(Displayed(self.id, bundle, self._world.clock.time()))
+
+    @property
+    def run_id(self) -> str:
+        return self._world.run_id
+
+    @property
+    def completion_heard(self) -> bool:
+        """Return whether a complete node listens to this node, or a hook to all."""
+        reports = self._world.reports
+        return reports.completed is not None or self.id in reports.routing.completes
+
+    @property
+    def may_defer(self) -> bool:
+        """Tell whether no hook, checkpoint, listener, tap or receiver needs a computed payload."""
+        world, plan = self._world, self._node.plan
+        completes = world.reports.routing.completes
+        if world.hooks_read_payloads() or world.custody.is_on or self.id in completes:
+            return False
+        for node in (world.nodes.get(id) for port in plan.wires for id in port):
+            if node is None or node.id in completes:
+                return False
+            takes_deferred = getattr(node.plan.config, "takes_deferred", None)
+            if takes_deferred is None or not takes_deferred(self.id):
+                return False
+            if not all(getattr(tap, "takes_deferred", False) for tap in node.taps):
+                return False
+        return not any(plan.dead_ends)
+
+    @property
+    def failures_are_read(self) -> bool:
+        """Return whether the run has catch nodes or a dead-letter queue."""
+        return self._world.reports.routing.has_catches or self._world.custody.is_available
+
+    @property
+    def wire_counts(self) -> tuple[int, ...]:
+        """Return the number of wires per output port."""
+        return tuple([len(port.inboxes) for port in self._node.ports])
+
+    @property
+    def steps_before(self) -> tuple[str, ...]:
+        """Return the ids of the nearest steps whose messages come to this node."""
+        return steps_before(self._world.plan.nodes, self.id)
+
+    @property
+    def senders(self) -> list[tuple[str, str]]:
+        """Return id and name of the sender of each wire into this node."""
+        return senders(self._world.plan.nodes, self.id)
+
+    @property
+    def only_receiver(self) -> Callable[[Message], Any] | None:
+        """The target at the end of output 0's only wire; None if it cannot be called directly."""
+        ports, part_ids = self._node.ports, self._node.part_ids
+        if part_ids is not None and self._world.custody.has_stable_ids:
+            return None  # what it sends must be numbered
+        if not ports or len(ports[0].inboxes) != 1 or ports[0].is_observed:
+            return None
+        return ports[0].inboxes[0].target
+
+    def count_sent(self, port: int, more: int) -> None:
+        """Count messages that went to the only receiver without the engine."""
+        self._node.ports[port].add(more)
+
+    def behind(self, handler: Callable[[Message], Any]) -> int | None:
+        """Return the number of messages queued behind the current one."""
+        return self._world.queue.behind()
+
+    def following(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
+        """Dequeue the consecutive messages that come next for this node."""
+        return self._world.queue.take_next(handler, most)
+
+    def upcoming(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
+        """Return messages for this node among the next that are queued."""
+        return self._world.queue.upcoming(handler, most)
+
+    @property
+    def order_is_seen(self) -> bool:
+        """Return whether others could notice that this node handles a message early."""
+        return self.id not in self._world.order.free
+
+    def source_id(self) -> str:
+        """Return an ID for a message that this node originates."""
+        return self._world.source_id(self._node)
+
+    def soon(self, call: Callable[..., None], *args: Any) -> None:
+        """Call when what is queued now has been handled."""
+        self._world.fire(self._node).deliver(QueuedCall(call, args))
+
+    def next(self, call: Callable[..., None], *args: Any) -> None:
+        """Call before anything else that is queued is handled."""
+        self._world.queue.queue_first(self._world.fire(self._node).target, QueuedCall(call, args))
+
+    def after(self, delay_s: float, call: Callable[..., None], *args: Any) -> Timer:
+        """Call later on the loop, once."""
+        return self._world.timers.after(self._world.fire(self._node), delay_s, call, args)
+
+    def every(self, interval_s: float, call: Callable[..., None], *args: Any) -> Timer:
+        """Call repeatedly on the loop, starting after one interval."""
+        return self._world.timers.every(self._world.fire(self._node), interval_s, call, args)
+
+    def at(self, when: Callable[[float], float], call: Callable[..., None]) -> Timer:
+        """Call at wall-clock times."""
+        return self._world.timers.at(self._world.fire(self._node), when, call)
+
+    def spawn(self, work: Coroutine[Any, Any, None], *, source: bool = False) -> None:
+        """Run a coroutine in a task, and report its exception as an error of the node."""
+        if self._world.activity.closed:
+            work.close()
+            return
+        if self._node.target is None:
+            self.commons.readiness.observe_task(self._node)
+        guarded = self._guard(work, is_background=source or self._node.target is None)
+        task = self._world.activity.spawn(guarded, owner=self._node, source=source)
+        if task is not None:  # a task that is cancelled before its first step leaves its work open
+            task.add_done_callback(lambda task: work.close())
+            custody = self._world.custody
+            if custody.is_on and not source:
+                _, msg = self._world.queue.current() or (None, None)
+                if isinstance(msg, dict) and not custody.was_held(msg):
+                    task.add_done_callback(partial(custody.drop_after, custody.take(self.id, msg)))
+
+    @property
+    def deliveries(self) -> Deliveries:
+        """The tracker of messages from sources that expect acknowledgements."""
+        return self._world.custody
+
+    def hold(self, msg: Message) -> Release | None:
+        """Keep a message pending until the result is called; None if nothing is tracked."""
+        custody = self._world.custody
+        return custody.hold(self.id, msg) if custody.is_on else None
+
+    def at_run_end(self, call: Callable[[], Awaitable[None] | None]) -> None:
+        """Call something when the run has stopped, even if this node is closed earlier."""
+        self._world.run_closers.append((self._node, call))
+
+    def watch_backlog(self, backlog: Callable[[], Collection[Message]]) -> None:
+        """Count the messages in the node's own input queue as pending."""
+        self._world.custody.watch(self.id, backlog)
+
+    async def _guard(self, work: Awaitable[None], *, is_background: bool) -> None:
+        try:
+            await work
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
+            if is_background:
+                self.commons.readiness.observe_crash(self._node, error_text(error))
+            self.error(error)
+
+    def on_close(self, call: Closer) -> None:
+        """Call at stop, in reverse order of registration."""
+        self._world.closers.append((self._node, call))
+
+    @property
+    def has_room(self) -> bool:
+        """Whether the flow can take more messages."""
+        return self._world.limits.has_room(self.flow_id)
+
+    async def room(self) -> None:
+        """Wait until the flow can take more messages."""
+        await self._world.limits.room(self.flow_id)
+
+    def on_room(self, call: Callable[[bool], None]) -> None:
+        """Call with False when the flow is full, with True when it has room again."""
+        self.on_close(self._world.limits.of(self.flow_id).listen(call))
+
+    def press(self) -> Callable[[], None]:
+        """Pause the flow's sources until the returned function is called."""
+        return self._world.limits.of(self.flow_id).press()
+
+    @property
+    def resources(self) -> Mapping[str, float]:
+        """The worker resources that this node requests."""
+        placement = placement_of(self._node.plan.entry)
+        return {} if placement is None else placement.resources
+
+    def env(self, name: str) -> Any:
+        """Return an environment value, or UNDEFINED."""
+        return self._world.plan.environment.get(self._node.plan.entry, name)
+
+    def env_names(self) -> Iterable[str]:
+        """Return the names of the environment values of all levels."""
+        return self._world.plan.environment.names(self._node.plan.entry)
+
+    @property
+    def process_environment(self) -> Mapping[str, str]:
+        """Return the variables of the process alone."""
+        return self._world.plan.environment.process
+
+    @property
+    def state(self) -> MutableMapping[str, Any]:
+        """Values of this node that survive a restart."""
+        return self._world.contexts.state(self.id)
+
+    def keep(self, held: Callable[[], Iterable[Any]]) -> list[Any]:
+        """Register the node's held items for persistence; return those saved earlier."""
+        config = self._node.plan.config
+        mode = f"{self.node_type}/{config.holding_mode() if config is not None else ''}"
+        return self._world.contexts.hold(self.id, held, mode)
+
+    def context(self, scope: Scope) -> ContextStore:
+        """Return the context store of a scope."""
+        return self._world.contexts.store(scope, self.id, self.flow_id)
+
+    def config_node(self, id: str) -> Any:
+        """Return the started config node (its frozen config), None when there is none."""
+        node = self._world.nodes.get(id)
+        config = node.plan.config if node is not None and node.target is not None else None
+        return config if config is not None and config.spec.config else None
+
+    def link(self, target: Any, *, by_name: bool = False) -> Send:
+        """Return a function that delivers a message to a link in node."""
+        return self._world.links.find(target, self.flow_id, by_name=by_name).receive
+
+    def on_link_return(self, call: Answer) -> None:
+        """Set the handler for messages that return from this node's link calls."""
+        self._world.links.register(self.id, call)
+
+    def link_return(self, caller: str, call: str, msg: Message) -> bool:
+        """Hand a message back to the node that called."""
+        return self._world.links.give_back(caller, call, msg)
+
+    def on_uncaught(self, call: Callable[[str, Message], None]) -> None:
+        """Subscribe to the run's errors that no catch node handled."""
+        self._world.reports.uncaught.append(call)
+        self.on_close(lambda: self._world.reports.uncaught.remove(call))
+
+    def on_unanswered(self, call: Callable[[str, Message], None]) -> None:
+        """Subscribe to the run's errors after which a link call can no longer return."""
+
+        def hear(text: str, msg: Message) -> None:
+            if not catches_may_return(self._world.plan):
+                call(text, msg)
+
+        self.on_uncaught(call)
+        self._world.reports.caught.append(hear)
+        self.on_close(lambda: self._world.reports.caught.remove(hear))
+
+    def receivers(self, node: str) -> list[tuple[str, Node | None]]:
+        """Return id and config of the nodes that a node is wired to."""
+        plans = self._world.plan.nodes
+        return [(id, plans[id].config) for wires in plans[node].wires for id in wires]
+
+    def count(self, amounts: Mapping[str, float]) -> None:
+        """Add to the totals in the node's metrics."""
+        self._world.reports.count(self._node, amounts)
+
+    def service(self, protocol: type[ServiceT]) -> ServiceT:
+        """Return the service that implements a protocol."""
+        if protocol is Guard:
+            guard, config = guard_for(self._world.services, self.run_name), self._node.plan.config
+            is_exempt = guard.is_active and config is not None and is_allowed(config, guard.policy)
+            return cast("ServiceT", guard.under(TRUSTED) if is_exempt else guard)
+        service: ServiceT | None = self._world.services.get(protocol)
+        if service is None:
+            names = ", ".join(sorted(known.__name__ for known in self._world.services)) or "none"
+            raise PlatformError(
+                f"{self._node} requires the service {protocol.__name__}, but this run provides "
+                f"{names}. Start the flow with vgd_kernel.app, or pass the service in "
+                "RunOptions(services=...)."
+            )
+        return service
+
+    def graph_steps(self) -> GraphSteps:
+        """Return the step runner for the graph that this node starts."""
+        return GraphSteps(self._world, self.id)
+
+    # `vgd_kernel.model.witness.ObserverContext`
+
+    def configs(self) -> Mapping[str, Node]:
+        """Return the config of each node that runs here."""
+        plans = {id: node.plan.config for id, node in self._world.nodes.items()}
+        return {id: config for id, config in plans.items() if config is not None}
+
+    def failure(self, node: str) -> str:
+        """Return why a node did not start; empty when it did."""
+        return " ".join(map(str, self.commons.left_out.get(node, ())))
+
+    def obstacle(self, is_end: diagnosis.IsEnd) -> Fault | None:
+        """Return a left-out node that keeps this node's messages from arriving."""
+        return diagnosis.obstacle(self._world, self.id, is_end)
+
+    def offered(self, name: str) -> Mapping[str, Callable[..., Any]]:
+        """Return the endpoints with a name, by the ID of the node that publishes each."""
+        offers = self.commons.offers
+        return {id: own[name].answer for id, own in offers.items() if name in own}
+
+    def observe_streams(self, msgid: str, witness: StreamObserver) -> Callable[[], None]:
+        """Set the stream observer of a message; return a function that removes it."""
+        witnesses = self._world.witnesses
+        witnesses[msgid] = witness
+
+        def forget() -> None:
+            witnesses.pop(msgid, None)
+
+        return forget
+
+    def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
+        """Start streaming a response, and notify the message's observer of its start and end."""
+        pieces = super().pieces(msg, send=send)
+        witness = self._world.witnesses.get(str(msg.get("_msgid", "")))
+        if witness is not None:
+            witness.began(self.id, msg)
+            pieces.on_end = partial(witness.ended, self.id)
+        return pieces
+
+
+def steps_before(nodes: Mapping[str, NodePlan], id: str) -> tuple[str, ...]:
+    """Return the sorted IDs of the nearest workflow steps upstream of a node.
+
+    Other nodes in between (a switch, a link, a subflow) are skipped. This scans all wires, so use
+    it only in long-running nodes.
+    """
+    sources: dict[str, list[str]] = {}
+    for node in nodes.values():
+        for port in node.wires:
+            for target in port:
+                sources.setdefault(target, []).append(node.id)
+    seen = {id}
+    waiting = [*sources.get(id, ())]
+    steps = set()
+    while waiting:
+        source = waiting.pop()
+        if source in seen:
+            continue
+        seen.add(source)
+        config = nodes[source].config
+        if config is not None and config.spec.step:
+            steps.add(source)
+        else:
+            waiting += sources.get(source, ())
+    return tuple(sorted(steps))
+
+
+def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:
+    """Return id and name of the sender of each wire into a node, from the top of the canvas."""
+    plans = [node for node in nodes.values() for port in node.wires if id in port]
+    plans.sort(key=lambda node: (_place(node, "y"), _place(node, "x")))
+    return [(node.id, node.name) for node in plans]
+
+
+def _place(node: NodePlan, axis: str) -> float:
+    place = node.entry.get(axis)
+    return place if isinstance(place, int | float) else 0

@@ -1,0 +1,290 @@
+"""Wrappers that turn a node's handler into a queue target: async, pipelined, tapped and more."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import logging
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextvars import copy_context
+from functools import partial
+from time import perf_counter
+from types import FunctionType
+from typing import Any
+
+from vgd_kernel.engine.delivery.lineage import handling
+from vgd_kernel.engine.delivery.running_node import RunningNode, Tap
+from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.scheduling.ports import Target
+from vgd_kernel.engine.scheduling.timers import QueuedCall
+from vgd_kernel.model.errors import QueueFullError
+from vgd_kernel.model.events import StatusChanged, StatusFill
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.pipeline import Pipeline
+
+logger = logging.getLogger(__name__)
+
+Steps = Iterator[None]
+"""The remaining work of a handler that takes several turns, one step per turn."""
+
+
+def ignore(item: Any) -> None:
+    """Discard a message for a node without a handler."""
+
+
+def is_asynchronous(receive: Callable[[Message], Any]) -> bool:
+    """Return whether a handler (a function, or an object that is called) is ``async def``."""
+    function = getattr(receive, "__func__", receive)
+    if function.__class__ is FunctionType:
+        return bool(function.__code__.co_flags & inspect.CO_COROUTINE)
+    return inspect.iscoroutinefunction(receive) or inspect.iscoroutinefunction(
+        getattr(receive, "__call__", None)  # noqa: B004 - this is not a check for callability
+    )
+
+
+def owned(target: Target) -> Target:
+    """Return a distinct copy of a target that several nodes share, so that each has an owner."""
+    if isinstance(target, FunctionType):
+        return FunctionType(
+            target.__code__, target.__globals__, None, target.__defaults__, target.__closure__
+        )
+
+    def handle(item: Any) -> None:
+        target(item)
+
+    return handle
+
+
+def completing(receive: Target, done: Callable[[Message], None]) -> Target:
+    """Return a target that reports each message that was handled without an error."""
+
+    def handle(msg: Message) -> None:
+        receive(msg)
+        done(msg)
+
+    return handle
+
+
+def tapped(taps: tuple[Tap, ...], target: Target) -> Target:
+    """Return a target that shows each message to taps before it is handled."""
+
+    def handle(msg: Message) -> None:
+        for tap in taps:
+            try:
+                tap(msg)
+            except Exception:
+                logger.exception("A message tap failed")
+        target(msg)
+
+    return handle
+
+
+def asynchronous(
+    node: RunningNode,
+    receive: Callable[[Message], Any],
+    world: World,
+    done: Callable[[Message], None] | None,
+    *,
+    defers_done: bool = False,
+) -> Target:
+    """Return a target that handles each message in a separate task."""
+    spawn, reports, custody = world.activity.spawn, world.reports, world.custody
+    samples, load = node.measured(), world.limits.of(node.plan.container)
+    samples.waits = True
+    defers_done = defers_done or getattr(node.plan.config, "defers_done", False)
+
+    async def handle(msg: Message, key: int | None) -> None:
+        began_s = perf_counter()
+        handling.set((node, msg))
+        try:
+            await receive(msg)
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
+            reports.error(node, error, msg)
+        else:
+            if done is not None:
+                done(msg)
+            elif reports.completed is not None and not defers_done:
+                reports.completed(node, msg, None)
+        finally:
+            samples.times.add(perf_counter() - began_s)
+            if reports.tracer is not None:
+                reports.tracer.finish(node, msg)
+        if key is not None:
+            custody.drop(key)  # in the same step as its results are sent
+
+    def ended(task: object) -> None:
+        load.end()
+
+    def begin(msg: Message) -> None:
+        if load.begin():
+            key = custody.take(node.id, msg) if custody.is_on else None
+            task = spawn(handle(msg, key), owner=node)
+            if task is not None:
+                task.add_done_callback(ended)
+                if key is not None:
+                    task.add_done_callback(partial(custody.drop_after, key))
+            else:
+                load.end()
+
+    return begin
+
+
+def pipelined(
+    node: RunningNode, pipeline: Pipeline, world: World, done: Callable[[Message], None] | None
+) -> Target:
+    """Return a target like that of `asynchronous`, but with one task per batch of messages."""
+    activity, reports, custody = world.activity, world.reports, world.custody
+    keys: dict[int, int] = {}  # of the messages in custody, by their identity
+    samples, load = node.measured(), world.limits.of(node.plan.container)
+    samples.waits = True
+    filling: Batch | None = None
+
+    class Batch:
+        """The messages of one loop iteration, and a task that lives until they finish."""
+
+        __slots__ = ("began_s", "emptied", "open", "task")
+
+        def __init__(self) -> None:
+            self.open = 0
+            self.began_s = perf_counter()
+            self.emptied: asyncio.Future[None] | None = None
+
+        def last(self) -> None:
+            """Keep the run busy until all its messages have ended."""
+            self.task = activity.spawn(self._last(), owner=node)
+            if self.task is not None:
+                self.task.add_done_callback(self._drop)
+
+        async def _last(self) -> None:
+            nonlocal filling
+            filling = None
+            if self.open:
+                pipeline.flush()
+                self.emptied = asyncio.get_running_loop().create_future()
+                await self.emptied
+
+        def _drop(self, task: object) -> None:
+            """Release the unfinished messages when the node stops."""
+            for _ in range(self.open):
+                load.end()
+            self.open = 0
+
+        def resume(self, msg: Message) -> None:
+            handling.set((node, msg))
+
+        def finish(self, msg: Message, outcome: Any) -> None:
+            if not self.open:
+                return
+            if keys and (key := keys.pop(id(msg), None)) is not None:
+                custody.drop(key)
+            if isinstance(outcome, Exception):
+                reports.error(node, outcome, msg)
+            elif done is not None:
+                done(msg)
+            elif reports.completed is not None:
+                reports.completed(node, msg, None)
+            samples.times.add(perf_counter() - self.began_s)
+            if reports.tracer is not None:
+                reports.tracer.finish(node, msg)
+            self.open -= 1
+            load.end()
+            if not self.open and self.emptied is not None and not self.emptied.done():
+                self.emptied.set_result(None)
+
+    def begin(msg: Message) -> None:
+        nonlocal filling
+        if activity.closed or not load.begin():
+            return
+        if custody.is_on and id(msg) not in keys:
+            keys[id(msg)] = custody.take(node.id, msg)
+        if (batch := filling) is None:
+            batch = Batch()
+            batch.open = 1
+            pipeline.submit(msg, batch)
+            pipeline.flush()
+            if not world.queue.behind():  # a quick answer saves the task, and turns of the loop
+                copy_context().run(pipeline.expect)
+            if batch.open:
+                filling = batch
+                batch.last()
+        else:
+            activity.renew(batch.task)
+            batch.open += 1
+            pipeline.submit(msg, batch)
+
+    def show(fill: StatusFill, text: str) -> None:
+        status = StatusChanged(node.id, fill, "ring", text, world.clock.time(), {})
+        reports.statuses[node.id] = status
+        reports.tell(status)
+
+    pipeline.show = show  # type: ignore[method-assign]  # as its docstring says
+    return begin
+
+
+def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Target:
+    """Return a target that lets a message's effects advance before it takes the next message.
+
+    Node-RED's switch does this (``processMessageQueue`` in ``10-switch.js``): it handles a message,
+    queues itself behind the results, and only then checks for more. Of messages that arrive
+    together, the first thus passes the next node before the second is routed.
+
+    A handler that needs several turns has a ``steps`` method that returns them. Up to ``most``
+    messages may wait here, outside the queue.
+    """
+    begin: Callable[[Message], Steps | None] = getattr(receive, "steps", receive)
+    waiting: deque[Message] = deque()
+    world.custody.watch(node.id, lambda: waiting)
+    load = world.limits.of(node.plan.container)
+    steps: Steps | None = None
+    busy = False
+
+    def handle(msg: Message) -> None:
+        nonlocal steps
+        try:
+            steps = begin(msg)
+            if steps is not None:
+                step(steps)
+        finally:
+            world.fire(node).deliver(turn)
+
+    def step(left: Steps) -> None:
+        nonlocal steps
+        steps = None  # stays None if the step raises
+        for _ in left:
+            steps = left
+            return
+
+    def go_on() -> None:
+        nonlocal busy
+        if steps is not None:
+            try:
+                step(steps)
+            finally:
+                world.fire(node).deliver(turn)
+        elif waiting:
+            msg = waiting.popleft()
+            load.end()
+            try:
+                handle(msg)
+            except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
+                world.reports.error(node, error, msg)
+        else:
+            busy = False
+
+    turn = QueuedCall(go_on, ())
+
+    def take(msg: Any) -> None:
+        nonlocal busy
+        if not busy:
+            busy = True
+            handle(msg)
+        elif len(waiting) >= most:
+            raise QueueFullError(
+                f"The queue at {node} has reached its limit of {most:,} messages. Check for a "
+                "loop that multiplies messages."
+            )
+        elif load.begin():
+            waiting.append(msg)
+
+    return take

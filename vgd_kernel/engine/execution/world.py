@@ -1,0 +1,92 @@
+"""`World`, the container for the nodes and the components of a run."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import (
+    Awaitable,
+    Callable,
+    Iterator,
+    Mapping,
+    Sequence,
+)
+from dataclasses import dataclass, field
+from typing import Any
+
+from vgd_kernel.engine.delivery.limits import Limits
+from vgd_kernel.engine.delivery.lineage import Ancestor
+from vgd_kernel.engine.delivery.links import Links
+from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.execution.shared_state import SharedRunState
+from vgd_kernel.engine.planning.compile import Plan
+from vgd_kernel.engine.planning.order import OrderAnalysis
+from vgd_kernel.engine.planning.readers import Readers
+from vgd_kernel.engine.reporting.reports import Reports
+from vgd_kernel.engine.scheduling.activity import Activity
+from vgd_kernel.engine.scheduling.clock import Clock
+from vgd_kernel.engine.scheduling.ports import Inbox
+from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.engine.scheduling.timers import Timers
+from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.custody import Custody
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.witness import StreamObserver
+
+Closer = Callable[[], Awaitable[None] | None]
+
+
+@dataclass(slots=True)
+class World:
+    """The nodes and components of a run. A deployment replaces the plan and its derived data.
+
+    Attributes:
+        readers: The IDs of the nodes that never modify a message.
+        order: The nodes that need not take turns.
+        nodes: The running nodes, by ID.
+        activity: The running tasks.
+        reports: Dispatches events, statuses and errors.
+        contexts: The context stores and node states.
+        links: Routes link calls.
+        limits: The queue limits of the flows.
+        services: The implementation of each service protocol.
+        new_id: Returns a new ID of 16 hex digits.
+        new_ids: Returns a function that creates IDs in bulk for the current delivery.
+        source_id: Returns an ID for a message that a node originates.
+        send_all: Sends messages to a node's port 0, creating each lazily.
+        fire: Returns the inbox for a node's due timers.
+        lineage: Returns the origins of a message ID.
+        closers: The close handlers of nodes, in order of registration.
+        run_closers: Close handlers that outlast deployments, and run when the run stops.
+        custody: Tracks the messages whose sources expect an acknowledgement.
+        witnesses: The stream observer of each message, by message ID.
+        hooks_read_payloads: Returns whether any hook may read payloads.
+    """
+
+    run_id: str
+    plan: Plan
+    readers: Readers
+    order: OrderAnalysis
+    nodes: dict[str, RunningNode]
+    clock: Clock
+    rng: random.Random
+    activity: Activity
+    timers: Timers
+    reports: Reports
+    contexts: Contexts
+    links: Links
+    limits: Limits
+    services: Mapping[type, Any]
+    new_id: Callable[[], str]
+    new_ids: Callable[[], Callable[[int], list[str]]]
+    source_id: Callable[[RunningNode], str]
+    send_all: Callable[[RunningNode, Iterator[Message]], None]
+    fire: Callable[[RunningNode], Inbox]
+    queue: Scheduler
+    lineage: Callable[[str], Sequence[Ancestor]]
+    run_name: str = ""
+    closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
+    run_closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
+    custody: Custody = field(init=False)
+    commons: SharedRunState = field(default_factory=SharedRunState)
+    witnesses: dict[str, StreamObserver] = field(default_factory=dict)
+    hooks_read_payloads: Callable[[], bool] = bool

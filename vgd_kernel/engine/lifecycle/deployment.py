@@ -1,0 +1,345 @@
+"""Deploys a new document into a run, restarting only the nodes that changed.
+
+The other nodes keep their inboxes, so no queued message is lost, and their ports, which are rewired
+if necessary. Flow and global contexts are preserved.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import cast
+
+from vgd_kernel.engine.delivery.links import LINK_IN
+from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.lifecycle.gc_control import without_collector
+from vgd_kernel.engine.lifecycle.starter import Starter
+from vgd_kernel.engine.planning.compile import (
+    NodePlan,
+    Plan,
+    compile_flow,
+    flow_policy,
+    is_stale,
+    patch_plan,
+)
+from vgd_kernel.engine.planning.differences import (
+    DeployKind,
+    Differences,
+    Entries,
+    References,
+    differences,
+    other_entries,
+)
+from vgd_kernel.engine.planning.order import OrderAnalysis
+from vgd_kernel.engine.planning.readers import Readers
+from vgd_kernel.engine.reporting.routing import Routing
+from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.graph import refuse
+from vgd_kernel.model.registry import Registry
+
+
+@dataclass(frozen=True, slots=True)
+class Deployed:
+    """The result of a deployment, as node IDs (including nodes inside subflow instances).
+
+    Attributes:
+        stopped: The stopped nodes, most of which were restarted.
+        started: The started nodes.
+        rewired: The nodes that kept running with different wires.
+    """
+
+    stopped: tuple[str, ...]
+    started: tuple[str, ...]
+    rewired: tuple[str, ...]
+
+
+def with_known(document: FlowDocument, known: Entries) -> FlowDocument:
+    """Return an equal document that reuses the ``known`` objects for unchanged entries."""
+    entries = document.by_id()
+    for id in other_entries(entries, known):
+        old = known.get(id)
+        if old == entries[id]:
+            entries[id] = cast("Entry", old)
+    return FlowDocument.adopt(entries)
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """The effect of a deployment on the running nodes.
+
+    Attributes:
+        plan: The new plan.
+        stopped: IDs of the running nodes to stop.
+        touched: IDs of the nodes that may have changed, in start order.
+        listeners: They may include catch, status, complete or link in nodes.
+        closing: See `Differences`.
+        keeps_data: The stopped nodes restart with their contexts, states and held messages.
+        moved: Stopped nodes that only change their engine, and so keep their contexts.
+    """
+
+    plan: Plan
+    stopped: frozenset[str]
+    touched: Collection[str]
+    listeners: bool
+    closing: Mapping[str, int] = field(default_factory=dict)
+    keeps_data: bool = False
+    moved: frozenset[str] = frozenset()
+
+
+def plan_change(
+    plan: Plan,
+    document: FlowDocument,
+    changes: Differences,
+    left_out: Iterable[str],
+    registry: Registry,
+    environment: Mapping[str, str],
+) -> Change:
+    """Return the change from a plan to a new document, without applying it.
+
+    The nodes in ``left_out``, which failed to start, are retried.
+    """
+    stopped = _nodes_to_stop(plan, changes, left_out)
+    if changes.edited is not None and not (changes.everything and plan.findings):
+        stale = stopped
+        if changes.everything:
+            stale = {id for id in stopped if is_stale(plan, id, registry)}
+            stale |= stopped.intersection((*changes.edited, *changes.nodes, *left_out))
+        patched = patch_plan(plan, document, changes.edited, stale, registry)
+        if patched is not None and changes.everything:
+            return Change(patched, frozenset(stopped), patched.nodes.keys(), listeners=True)
+        if patched is not None:
+            touched = stopped.union(changes.edited)
+            listeners = any(_listens(patched.nodes[id]) for id in touched if id in patched.nodes)
+            in_order = touched if len(touched) < 2 else [id for id in plan.nodes if id in touched]
+            return Change(patched, frozenset(stopped), in_order, listeners, changes.closing)
+    new_plan = compile_flow(document, registry, environment, plan, stopped)
+    stopped |= plan.nodes.keys() - new_plan.nodes.keys()
+    if flow_policy(new_plan) != flow_policy(plan):  # no node may keep the old policy
+        stopped |= plan.nodes.keys()
+    return Change(
+        new_plan, frozenset(stopped), new_plan.nodes.keys(), listeners=True, closing=changes.closing
+    )
+
+
+def _listens(node: NodePlan) -> bool:
+    return node.config is not None and (bool(node.config.spec.hears) or node.type == LINK_IN)
+
+
+def _nodes_to_stop(plan: Plan, changes: Differences, left_out: Iterable[str]) -> set[str]:
+    if changes.everything:
+        return set(plan.nodes)
+    restarted = (changes.containers | changes.nodes) & plan.flow.containers.keys()
+    around = {
+        id
+        for id in (plan.flow.containers if restarted else ())
+        if not restarted.isdisjoint(_enclosing(plan, id))
+    }
+    stopped = {id for id in (*changes.nodes, *left_out) if id in plan.nodes}
+    if around:
+        stopped |= {id for id, node in plan.nodes.items() if node.container in around}
+    return stopped
+
+
+def _enclosing(plan: Plan, id: str) -> list[str]:
+    """Return the IDs of a container and its ancestors, innermost first."""
+    ids = []
+    container = plan.flow.containers.get(id)
+    while container is not None:
+        ids.append(container.id)
+        container = plan.flow.containers.get(container.parent or "")
+    return ids
+
+
+async def deploy(world: World, change: Change, starter: Starter, scheduler: Scheduler) -> Deployed:
+    """Stop nodes, switch to the new plan, and start its nodes that are not running."""
+    nodes = world.nodes
+    scheduler.unroll()  # messages already sent follow the old wires
+    stopped = change.stopped
+    in_order = stopped if len(stopped) < 2 else [id for id in nodes if id in stopped]
+    stopping = [nodes[id] for id in in_order]
+    custody = world.custody
+    if change.keeps_data:
+        world.contexts.suspend(stopped)
+    if stopping:
+        custody.begin_restart(stopped, stopped - change.plan.nodes.keys())
+        await starter.stop(_in_closing_order(world.plan, change.closing, stopping))
+        custody.collect(stopped)
+    was_heard, was_free = world.reports.routing.completes.keys(), world.order.free
+    rewired = _apply_plan(world, change, scheduler)
+    starting = [nodes[id] for id in change.touched if id in nodes and nodes[id].target is None]
+    starter.reshare_clones(nodes[id] for id in rewired)
+    heard_anew = was_heard ^ world.reports.routing.completes.keys()
+    for id in heard_anew | (was_free ^ world.order.free):
+        if id in nodes:
+            starter.renew(nodes[id])
+    with without_collector():
+        starter.start(starting)
+    if stopping:
+        custody.end_restart()
+    return Deployed(
+        tuple(node.id for node in stopping), tuple(node.id for node in starting), tuple(rewired)
+    )
+
+
+def _in_closing_order(
+    plan: Plan, closing: Mapping[str, int], nodes: list[RunningNode]
+) -> dict[RunningNode, None]:
+    """Return nodes in the order in which Node-RED closes them: tab by tab."""
+    if not closing:
+        return dict.fromkeys(nodes)
+    tabs = {id: number for number, id in enumerate(plan.flow.containers)}
+
+    def place(node: RunningNode) -> tuple[int, int]:
+        around = _enclosing(plan, node.plan.container)
+        instance = around[-2] if len(around) > 1 else node.id
+        return tabs.get(around[-1] if around else "", len(tabs)), closing.get(instance, -1)
+
+    return dict.fromkeys(sorted(nodes, key=place))
+
+
+def _apply_plan(world: World, change: Change, scheduler: Scheduler) -> list[str]:
+    """Switch the run to a new plan; return the IDs of the rewired nodes."""
+    nodes, plan, rewired = world.nodes, change.plan, []
+    gone = [id for id in change.stopped if id not in plan.nodes]
+    wired_anew = {id for id in change.touched if _is_rewired(id, world.plan, plan)}
+    for id in change.stopped:
+        container = world.plan.flow.containers.get(nodes[id].plan.container)
+        if not change.keeps_data:
+            world.contexts.forget_node(
+                id, nodes[id].plan.container, keeps_context=id in change.moved
+            )
+        if (container and container.parent is not None) or id not in plan.nodes:
+            world.reports.forget_status(nodes[id])
+    before = dict(nodes) if gone else nodes
+    for id in gone:
+        del nodes[id]
+    for id in change.touched:
+        if id not in plan.nodes:
+            continue
+        planned, node = plan.nodes[id], nodes.get(id)
+        if node is None:
+            nodes[id] = RunningNode(planned, scheduler.inbox())
+        elif id in change.stopped:
+            node.plan = planned
+        elif id in wired_anew:
+            rewired.append(id)
+    for id in rewired:
+        nodes[id].rewire(plan.nodes[id], before, nodes)
+    world.plan, world.readers, world.order = plan, Readers(plan.nodes), OrderAnalysis(plan.nodes)
+    if change.listeners or world.reports.routing.receipts.is_used:
+        world.reports.routing = Routing(plan, nodes, world.new_id)
+        world.links.update(plan, nodes)
+        world.contexts.clean(plan.flow)
+        world.limits.configure(plan.flow)
+    return rewired
+
+
+def _is_rewired(id: str, before: Plan, plan: Plan) -> bool:
+    """Return whether the outputs of a node lead elsewhere than before."""
+    old, new = before.nodes.get(id), plan.nodes.get(id)
+    return old is None or new is None or old.wires != new.wires or old.dead_ends != new.dead_ends
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedDeployment:
+    """A deployment that is planned and ready to apply.
+
+    Attributes:
+        entries: The new document's entries, by ID.
+        references: The new document's references.
+        change: The change to apply.
+    """
+
+    entries: Entries
+    references: References
+    change: Change
+
+
+class Deployer:
+    """Plans and applies new documents to a run.
+
+    Attributes:
+        lock: Held during a deployment.
+    """
+
+    def __init__(
+        self,
+        entries: Entries,
+        registry: Registry,
+        environment: Mapping[str, str],
+        world: World,
+        starter: Starter,
+        scheduler: Scheduler,
+    ) -> None:
+        """``entries`` are those of the first document, by ID, and must no longer be modified."""
+        self.lock = asyncio.Lock()
+        self._entries = entries
+        self._references: References | None = None
+        self._registry = registry
+        self._environment = environment
+        self._world = world
+        self._starter = starter
+        self._scheduler = scheduler
+
+    def plan(self, document: FlowDocument, kind: DeployKind, *, strict: bool) -> PlannedDeployment:
+        """Return what a deployment would do, without changing the run."""
+        document = with_known(document, self._entries)
+        entries, before = document.by_id(), self._world.plan
+        references = self._references or References(self._entries)
+        self._references = None  # until the document is accepted
+        with without_collector():
+            change = plan_change(
+                before,
+                document,
+                differences(self._entries, entries, references, kind),
+                self._to_retry(),
+                self._registry,
+                self._environment,
+            )
+            change = self._with_moved(change)
+            if strict:
+                refuse(change.plan.problems, strict=True)
+        return PlannedDeployment(entries, references, change)
+
+    def _with_moved(self, change: Change) -> Change:
+        """Also restart the nodes that move between Python and Node-RED."""
+        hosts = self._starter.hosts
+        moved = hosts.islands.hosted ^ hosts.islands_of(change.plan).hosted
+        moved = frozenset(id for id in moved - change.stopped if id in self._world.nodes)
+        if not moved:
+            return change
+        stopped, touched = change.stopped | moved, change.plan.nodes.keys()
+        return replace(change, stopped=stopped, touched=touched, listeners=True, moved=moved)
+
+    def _to_retry(self) -> set[str]:
+        """Return the nodes that did not start, and those that use such a config node."""
+        nodes, faults = self._world.nodes, self._world.commons.readiness.faults
+        failed = {each.node for each in faults(nodes) if each.kind == "not-started"}
+        failed |= self._starter.left_out.keys()
+        configs = [id for id in failed if (config := nodes[id].plan.config) and config.spec.config]
+        return failed | {
+            id
+            for config_id in configs
+            for id, node in nodes.items()
+            if config_id in node.plan.entry.values()
+        }
+
+    async def deploy(self, planned: PlannedDeployment) -> Deployed:
+        """Apply a planned deployment."""
+        known = set(self._world.plan.problems)
+        deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
+        self._entries, self._references = planned.entries, planned.references
+        self.report_bad_configs(known)
+        return deployed
+
+    def report_bad_configs(self, known: Collection[Problem] = ()) -> None:
+        """Report the nodes left out because of an invalid config, except for known problems."""
+        world = self._world
+        for problem in world.plan.problems:
+            left_out = problem.code == "config" and problem.node not in world.nodes
+            if left_out and problem.severity == "error" and problem not in known:
+                world.reports.problem(problem)

@@ -1,0 +1,142 @@
+"""Repairs to a run that need no deployment: restart a node, pause a tab, change a limit."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from vgd_kernel.engine.delivery.limits import Load
+from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.lifecycle.deployment import Change, Deployer, deploy
+from vgd_kernel.engine.lifecycle.starter import Starter
+from vgd_kernel.engine.reporting.reports import OnError
+from vgd_kernel.engine.scheduling.clock import TimerHandle
+from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.model.errors import FlowError, UnknownNodeError
+
+
+class Repairs:
+    """The operations that healing applies to a run. Use it only on the run's loop."""
+
+    def __init__(
+        self, world: World, starter: Starter, scheduler: Scheduler, deployer: Deployer
+    ) -> None:
+        self._world = world
+        self._starter = starter
+        self._scheduler = scheduler
+        self._deployer = deployer
+        self._contexts_before: dict[str, dict[str, Any]] = {}
+        self._pauses: dict[str, tuple[TimerHandle, Callable[[], None]]] = {}
+
+    def on_error(self, call: OnError) -> None:
+        """Add a callback for every error that is about a message, after existing callbacks."""
+        earlier = self._world.reports.on_error
+
+        def both(*error: Any) -> None:
+            if earlier is not None:
+                earlier(*error)
+            call(*error)
+
+        self._world.reports.on_error = both
+
+    async def restart(self, id: str, *, reset: bool = False) -> None:
+        """Stop a node and start it again, with its context, its state and the messages it holds.
+
+        With ``reset`` it starts without them.
+
+        Raises:
+            UnknownNodeError: No such node runs.
+            FlowError: It is a config node, which others hold on to.
+        """
+        async with self._deployer.lock:
+            scope = self._scope(id)
+            config = self._world.nodes[id].plan.config
+            if config is None or config.spec.config:
+                raise FlowError(
+                    f'"{id}" is a config node or a subflow and cannot be restarted by itself. '
+                    "Restart the replica instead."
+                )
+            if reset:
+                self._contexts_before[id] = self._world.contexts.read(scope)
+            change = Change(
+                self._world.plan, frozenset({id}), (id,), listeners=False, keeps_data=not reset
+            )
+            await deploy(self._world, change, self._starter, self._scheduler)
+
+    def restore(self, id: str) -> None:
+        """Give a node back the context that it had before its last reset.
+
+        Raises:
+            UnknownNodeError: No such node runs.
+            FlowError: That would overwrite values that the node has set since.
+        """
+        scope, contexts = self._scope(id), self._world.contexts
+        before = self._contexts_before.get(id, {})
+        if newer := sorted(before.keys() & contexts.read(scope).keys()):
+            values = ", ".join(f"{key} was {before[key]!r:.60}" for key in newer[:5])
+            raise FlowError(
+                "The node has set new values since the reset, and undoing the reset would "
+                f"overwrite them. Restore its context manually: {values}."
+            )
+        for key, value in self._contexts_before.pop(id, {}).items():
+            contexts.write(scope, key, value)
+
+    def in_progress(self) -> set[str]:
+        """Return the ids of the nodes whose handlers are waiting for something."""
+        owners = self._world.activity.working_owners()
+        return {id for id, node in self._world.nodes.items() if node in owners}
+
+    def _scope(self, id: str) -> str:
+        node = self._world.nodes.get(id)
+        if node is None:
+            raise UnknownNodeError(
+                f'Node "{id}" is not running here. Use the ID of a running node.'
+            )
+        return self._world.contexts.node_scope(id, node.plan.container)
+
+    def tabs(self) -> list[dict[str, Any]]:
+        """Return the queue limits of the tabs, the fullest tab first."""
+        containers = self._world.plan.flow.containers
+        loads = [load for id, load in self._world.limits.loads().items() if id in containers]
+        loads.sort(key=lambda load: -(load.queued + load.in_flight) / load.limit.limit)
+        return [
+            {
+                "id": load.id,
+                "label": str(containers[load.id].entry.get("label") or load.id),
+                "limit": load.limit.limit,
+                "policy": load.limit.policy,
+            }
+            for load in loads
+        ]
+
+    def _load(self, tab: str) -> Load:
+        load = self._world.limits.loads().get(tab)
+        if load is None:
+            raise UnknownNodeError(f'Tab "{tab}" is not running here. Use the ID of a running tab.')
+        return load
+
+    def set_limit(self, tab: str, limit: int) -> None:
+        """Give a tab another queue limit, until a deployment reads the limits again.
+
+        Raises:
+            UnknownNodeError: No such tab runs.
+        """
+        load = self._load(tab)
+        load.limit = load.limit.model_copy(update={"limit": max(1, int(limit))})
+        load.settle()
+
+    def pause(self, tab: str, seconds: float) -> None:
+        """Pause the sources of a tab for a number of seconds; 0 resumes them.
+
+        Raises:
+            UnknownNodeError: No such tab runs.
+        """
+        load = self._load(tab)
+        timer, ease = self._pauses.pop(tab, (None, None))
+        if seconds > 0:
+            clock = self._world.clock
+            ending = clock.call_at(clock.now() + seconds, self.pause, tab, 0)
+            self._pauses[tab] = ending, load.press()
+        if timer is not None and ease is not None:
+            timer.cancel()
+            ease()

@@ -1,0 +1,479 @@
+"""Starts, binds and stops the individual nodes of a run, and maps targets to their nodes."""
+
+from __future__ import annotations
+
+from collections import ChainMap
+from collections.abc import Callable, Collection, Iterable, Iterator
+from functools import partial
+from typing import Any
+
+from vgd_kernel.engine.debugging.interception import Interception
+from vgd_kernel.engine.delivery.part_ids import PartIds
+from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.execution.hosts import Hosts
+from vgd_kernel.engine.execution.node_context import NodeContext
+from vgd_kernel.engine.execution.targets import (
+    asynchronous,
+    completing,
+    ignore,
+    in_turns,
+    is_asynchronous,
+    owned,
+    pipelined,
+    tapped,
+)
+from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.lifecycle.python_environment import check_outsider
+from vgd_kernel.engine.lifecycle.shutdown import close_some
+from vgd_kernel.engine.planning.compile import flow_policy
+from vgd_kernel.engine.reporting.errors import error_text
+from vgd_kernel.engine.scheduling.ports import Inbox, Target
+from vgd_kernel.engine.scheduling.sampling import Samples
+from vgd_kernel.engine.scheduling.scheduler import CHUNK, Scheduler
+from vgd_kernel.engine.scheduling.streams import MessageStream
+from vgd_kernel.engine.scheduling.timers import run_timer
+from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch
+from vgd_kernel.model.confinement import TRUSTED, Policy
+from vgd_kernel.model.confinement_rules import check_allowed
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
+from vgd_kernel.model.expand import STATUS_TYPE
+from vgd_kernel.model.inspection import inspect
+from vgd_kernel.model.libraries import need_libraries
+from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.pipeline import Pipeline
+from vgd_kernel.model.python_environment import Installation, python_sources
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.status_texts import status_arguments
+
+MAX_UNSHARED = 2
+"""With more wires than this, several receivers may share one clone."""
+
+_FIELDS = ("fill", "shape", "text")
+MAX_STATUS_CHARS = 32
+"""Node-RED's limit on the length of a value that is shown as a status."""
+
+
+class _LazyStart:
+    """A placeholder target that starts its node when the first message arrives."""
+
+    __slots__ = ("_starter", "node")
+
+    def __init__(self, starter: Starter, node: RunningNode) -> None:
+        self._starter = starter
+        self.node = node
+
+    def __call__(self, item: Any) -> None:
+        self._starter.start_late(self.node)
+        if self.node.part_ids is not None:
+            self.node.part_ids.begin(item)
+        (self.node.target or ignore)(item)  # the outer wrappers have already seen the message
+
+
+class Starter:
+    """Starts, binds and stops the nodes of one run.
+
+    Attributes:
+        left_out: The problems of each node that did not start, by ID.
+        hooked: Hooks or the tracer intercept messages.
+        on_connected: Called with each node that is about to start, and when it gets its ports.
+        hosts: Runs the nodes that belong to another runtime.
+    """
+
+    def __init__(self, watch: Watch, most_queued: int) -> None:
+        """Call `attach` before use."""
+        self._watch = watch
+        self._max_queued = most_queued
+        self._owners: dict[int, RunningNode] = {}
+        self._former: dict[RunningNode, Target] = {}
+        self.left_out: dict[str, tuple[Problem, ...]] = {}
+        self.hooked = False
+        self.installation: Installation | None = None
+        self.on_connected: Callable[[RunningNode], None] | None = None
+        self._fanning: set[RunningNode] = set()
+        watch.may_last = self._always_returns
+
+    def attach(
+        self, world: World, scheduler: Scheduler, interception: Interception, registry: Registry
+    ) -> None:
+        """Connect the starter to the parts of the run, which are created after it."""
+        world.commons.left_out = self.left_out
+        world.commons.readiness = world.reports.readiness
+        world.custody.on_stable_ids = self._bind_part_makers
+        self._interception = interception
+        self._world = world
+        self._scheduler = scheduler
+        self.hosts = Hosts(world, registry, lambda: self.hooked, self._python_target)
+        self._services: Any = world.services
+        self._policy_basis: object = None
+        self._matching: tuple[object, bool] = None, False
+        self._policy = TRUSTED
+
+    def _take_policy(self) -> None:
+        """Publish the current plan's policy to nodes; a patched plan keeps the previous one."""
+        world = self._world
+        if self._policy_basis is not world.plan.environment:
+            self._policy_basis, platform = (
+                world.plan.environment,
+                self._services.get(Policy, TRUSTED),
+            )
+            self._policy = flow_policy(world.plan, platform)
+            own = ChainMap[type, Any]({Policy: self._policy}, self._services)
+            world.services = self._services if self._policy is platform else own
+            if self.installation is not None:
+                world.services = own.new_child({Installation: self.installation})
+
+    def use(self, installation: Installation | None) -> None:
+        """Give the nodes that start from now on a Python environment, and release the last one."""
+        if self.installation is not None:
+            self.installation.release()
+        self.installation, self._policy_basis = installation, None
+
+    def owner(self, target: Target) -> RunningNode | None:
+        """Return the node that a target belongs to."""
+        return target.node if isinstance(target, _LazyStart) else self._owners.get(id(target))
+
+    def _always_returns(self, target: Target) -> bool:
+        node = self.owner(target)
+        return node is not None and getattr(node.plan.config, "always_returns", False)
+
+    def samples(self, target: Target) -> Samples | None:
+        """Return the samples of the node that owns a target."""
+        node = self.owner(target)
+        return None if node is None else node.measured()
+
+    def start(self, nodes: Iterable[RunningNode]) -> None:
+        """Start nodes, in order; those that raise are left out and reported."""
+        self._take_policy()
+        self.hosts.islands = self.hosts.islands_of(self._world.plan)
+        late: dict[int, bool] = {}
+        in_order = tuple(nodes)
+        for node in in_order:
+            if self._may_wait(node, late):
+                node.target = _LazyStart(self, node)
+                if self.on_connected is not None:
+                    self.on_connected(node)
+            else:
+                self.connect(node)
+        starting = iter(in_order)
+        self._world.reports.started = False
+        self._watch.begin(starting)
+        for node in starting:
+            if node.target is None:
+                try:
+                    self._begin(node)
+                except Interrupted as error:
+                    self._leave_out(node, (_not_started(node, self._user_error(node, error)),))
+            self.bind(node)
+        self._world.reports.started = True
+        self._watch.end()
+        self.hosts.changed()
+
+    def _may_wait(self, node: RunningNode, known: dict[int, bool]) -> bool:
+        """Return whether a node can start on its first message; ``known`` caches by config."""
+        config = node.plan.config
+        if config is None or node.id in self.hosts.islands.hosted:
+            return False
+        if self.installation is not None and self.installation.failure:
+            return False
+        is_lazy = known.get(id(config))
+        if is_lazy is None:
+            # a missing library must be reported at the start, not by the first message
+            is_lazy = known[id(config)] = not config.spec.modules and config.starts_late()
+        return is_lazy and node.id not in self._world.plan.findings
+
+    def start_late(self, node: RunningNode) -> None:
+        """Start a node whose first message has arrived.
+
+        Its queued entries stay unchanged and are forwarded by the placeholder, so a burst of
+        100,000 messages that starts 1,000 nodes is not scanned 1,000 times.
+        """
+        if node.target.__class__ is _LazyStart:
+            node.target = None
+            self.connect(node)
+            self._begin(node)
+            bound = self._bound(node)
+            self._owners[id(bound)] = node
+            self._former[node] = node.inbox.succeed(bound)
+
+    def quiet(self) -> None:
+        """Forget replaced placeholders, now that the queue is empty."""
+        if self._former:
+            for former in self._former.values():
+                self._owners.pop(id(former), None)
+            self._former.clear()
+
+    def _begin(self, node: RunningNode) -> None:
+        """Start a node; when it raises it is left out and reported."""
+        try:
+            node.handler = self._handler(node)
+            node.target = self._target(node)
+            self._world.reports.readiness.observe_start(node, has_handler=node.target is not ignore)
+        except NodeConfigError as error:
+            self._leave_out(node, error.problems)
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
+            self._leave_out(node, (_not_started(node, error),))
+
+    def connect(self, node: RunningNode) -> None:
+        """Compile the output ports of a node."""
+        if self._world.custody.is_available:
+            node.refuse = self._world.custody.refuse
+        node.connect(self._world.nodes, self._scheduler)
+        self._share(node)
+        if self.hooked:
+            self._interception.connect(node)
+        if self.on_connected is not None:
+            self.on_connected(node)
+
+    def reshare_clones(self, rewired: Iterable[RunningNode]) -> None:
+        """Recompute which receivers share clones; queued messages stop being shared."""
+        if self._fanning:
+            self._scheduler.part()
+        for node in self._fanning.union(rewired):
+            self._share(node)
+
+    def _share(self, node: RunningNode) -> None:
+        readers = self._world.readers
+        for port, wires in zip(node.ports, node.plan.wires, strict=False):
+            if len(wires) > MAX_UNSHARED:
+                self._fanning.add(node)
+                dead_ends = [False] * (len(port.inboxes) - len(wires))
+                port.share([id in readers for id in wires[1:]] + dead_ends)
+
+    def _handler(self, node: RunningNode) -> Target:
+        """Start a node and return its message handler."""
+        config = node.plan.config
+        is_hosted = node.id in self.hosts.islands.hosted
+        parts = config.makes_parts() if config is not None else ""
+        if parts:
+            custody, is_stream = self._world.custody, is_hosted or parts == "stream"
+            node.part_ids = PartIds(node.id, custody, self._matches_ids, is_stream=is_stream)
+        ctx = NodeContext(self._world, node)
+        if node.type == STATUS_TYPE:
+            instance = self._world.nodes[node.plan.container]
+            return subflow_status(NodeContext(self._world, instance))
+        if node.type.startswith("subflow:"):
+            ctx.on_close(ctx.status)  # as Node-RED's instances do
+        if config is not None and self._policy.confined:
+            check_allowed(config, self._policy, ctx.service)
+        if config is not None and config.spec.modules:
+            need_libraries(config.spec, node.id)
+        if self.installation and config is not None and not python_sources(node.plan.entry):
+            check_outsider(config, self.installation, ctx)
+        if is_hosted:
+            return self.hosts.admit(node, ctx) or ignore
+        receive = ctx.send if config is None else config.start(ctx)
+        if receive is None:
+            return ignore
+        return node.ports[0].pass_on() if receive is ctx.send and node.ports else receive
+
+    def _target(self, node: RunningNode) -> Target:
+        """Return a node's handler, wrapped for completion reports and asynchronous execution."""
+        receive = node.handler or ignore
+        if receive is not ignore and node.id in self.hosts.islands.hosted:
+            return asynchronous(node, receive, self._world, None, defers_done=True)
+        return self._wrapped(node, receive)
+
+    def _python_target(self, node: RunningNode) -> Target:
+        """Start Python's version of a hosted core node, beside the host's."""
+        assert node.plan.config is not None
+        return self._wrapped(node, node.plan.config.start(NodeContext(self._world, node)) or ignore)
+
+    def _wrapped(self, node: RunningNode, receive: Target) -> Target:
+        config = node.plan.config
+        if receive is ignore:
+            return ignore  # as in Node-RED, a node without a handler never completes
+        if getattr(config, "takes_turns", False) and self._takes_turns(node):
+            receive = in_turns(node, receive, self._world, self._max_queued)
+        has_listener = node.id in self._world.reports.routing.completes
+        done = None
+        if has_listener and not getattr(config, "defers_done", False) and node.type != STATUS_TYPE:
+            done = NodeContext(self._world, node).done
+        if isinstance(receive, Pipeline):
+            return pipelined(node, receive, self._world, done)
+        if is_asynchronous(receive):
+            return asynchronous(node, receive, self._world, done)
+        return receive if done is None else completing(receive, done)
+
+    def _takes_turns(self, node: RunningNode) -> bool:
+        return self._scheduler.one_by_one or node.id not in self._world.order.free
+
+    def _leave_out(self, node: RunningNode, problems: tuple[Problem, ...]) -> None:
+        self.left_out[node.id] = problems
+        for problem in problems:
+            self._world.reports.problem(problem)
+
+    def renew(self, node: RunningNode) -> None:
+        """Rewrap a running node's handler after its complete nodes have changed."""
+        if node.target is not None and node.target.__class__ is not _LazyStart:
+            node.target = self._target(node)
+            self.bind(node)
+
+    def bind(self, node: RunningNode) -> None:
+        """Bind a node's inbox to its taps and its target."""
+        bound = self._bound(node)
+        self._owners.pop(id(node.inbox.target), None)
+        if bound.__class__ is not _LazyStart:
+            self._owners[id(bound)] = node
+        node.inbox.bind(bound)
+        self.hosts.watching_changed()
+
+    def _matches_ids(self) -> bool:
+        """Return whether a node of the run recognizes the branches of a message by its id."""
+        plan = self._world.plan
+        if self._matching[0] is not plan:
+            configs = (node.config for node in plan.nodes.values())
+            self._matching = plan, any(getattr(each, "matches_ids", False) for each in configs)
+        return self._matching[1]
+
+    def _bind_part_makers(self) -> None:
+        self.hosts.watching_changed()
+        for node in self._world.nodes.values():
+            if node.part_ids is not None and node.target is not None:
+                self.bind(node)
+
+    def _bound(self, node: RunningNode) -> Target:
+        target = node.target or ignore
+        if node.id in self.left_out:
+            target = partial(self._world.custody.refuse, node.id)
+        elif node.part_ids and node.part_ids.is_stream and self._world.custody.has_stable_ids:
+            target = node.part_ids.receiving(target)
+        bound = tapped(node.taps, target) if node.taps else target
+        if self.hooked:
+            bound = self._interception.receiving(node, bound)
+        if self._owners.get(id(bound), node) is not node or bound is ignore:
+            bound = owned(bound)
+        return bound
+
+    def fire(self, node: RunningNode) -> Inbox:
+        """Return the inbox for a node's due timers."""
+        if node.fire is None:
+            node.fire = self._scheduler.inbox()
+            target = owned(run_timer)
+            self._owners[id(target)] = node
+            node.fire.bind(target)
+        return node.fire
+
+    def send_all(self, node: RunningNode, msgs: Iterator[Message]) -> None:
+        """Send messages to a node's port 0, creating each lazily; see `streams`."""
+        port = node.ports[0]
+        if not port.is_plain:
+            before = port.sent
+            for msg in msgs:
+                was_observed = port.is_observed
+                port.send(msg)
+            if port.observer is not None and port.sent - before > CHUNK and not was_observed:
+                port.observer.sent((msg,))  # the last of a burst
+            return
+        new_ids = self._world.new_ids()
+        self._scheduler.begin(
+            MessageStream(msgs, port, self.fire(node), new_ids, self._scheduler.go_on)
+        )
+
+    async def stop(self, nodes: Collection[RunningNode]) -> None:
+        """Stop some nodes while the others keep running, and drop their queued messages.
+
+        With `Custody`, the messages are saved for their successors instead. As in Node-RED, status
+        nodes still get the statuses of nodes that close before them.
+        """
+        for node in nodes:
+            if getattr(node.plan.config, "drains", False):
+                self._drain(node)
+        hearing = [node for node in nodes if _hears(node)]
+        self._silence([node for node in nodes if not _hears(node)] if hearing else nodes)
+        self._world.closers += [(node, partial(self._silence, (node,))) for node in hearing]
+        await close_some(self._world, nodes)
+        running = self._world.nodes
+        for node in nodes:
+            self._world.reports.readiness.forget(node)
+            node.disconnect(running)
+            self._fanning.discard(node)
+            node.handler = node.target = node.fire = node.part_ids = None
+            self.left_out.pop(node.id, None)
+
+    def _drain(self, node: RunningNode) -> None:
+        """Handle the queued messages of a node that the platform removes from a live wire."""
+        for target, item in self._scheduler.waiting():
+            if target is node.inbox.target and node.handler is not None:
+                node.handler(item)
+        self._scheduler.discard((node.inbox.target,))
+
+    def _silence(self, nodes: Collection[RunningNode]) -> None:
+        """Drop the queued and future messages of nodes."""
+        custody = self._world.custody
+        if custody.is_on:
+            ids = {node.id for node in nodes}
+            queued = self._scheduler.waiting()
+            custody.park_queued(p for p in queued if (node := self.owner(p[0])) and node.id in ids)
+        inboxes = [inbox for node in nodes for inbox in (node.inbox, node.fire) if inbox]
+        targets = [inbox.release() for inbox in inboxes]
+        targets += [self._former.pop(node) for node in nodes if node in self._former]
+        for target in targets:
+            self._owners.pop(id(target), None)
+        self._scheduler.discard(targets)
+        for node in nodes if custody.is_on else ():
+            node.inbox.bind(custody.parking(node.id))
+        self._world.timers.cancel_of({node.fire for node in nodes if node.fire})
+
+    def fail(self, target: Target, item: Any, error: BaseException) -> None:
+        """Route the error of a target that was handling an item."""
+        node = self.owner(target)
+        assert node is not None  # it was bound
+        msg = item if isinstance(item, dict) else None
+        self._world.reports.error(node, self._user_error(node, error), msg)
+
+    def _user_error(self, node: RunningNode, error: BaseException) -> BaseException:
+        """Convert a watchdog interruption into an error for the flow's author."""
+        if not isinstance(error, Interrupted):
+            return error
+        if self._watch.flooded:
+            return QueueFullError(
+                f"{node} queued more than {self._max_queued:,} messages without returning and "
+                "was interrupted. Check for a loop around its send call."
+            )
+        return NodeTimeoutError(
+            f"{node} did not return within {self._watch.limit_s:g} s and was interrupted. Use "
+            "async def for code that waits, or run long tasks in a thread or a process."
+        )
+
+
+def _hears(node: RunningNode) -> bool:
+    config = node.plan.config
+    return config is not None and config.spec.hears == "status"
+
+
+def _not_started(node: RunningNode, error: BaseException) -> Problem:
+    return Problem(
+        severity="error",
+        node=node.id,
+        type=node.type,
+        field="",
+        seen=f"Failed to start: {error_text(error)}",
+        expected="",
+        action="The node is skipped and the rest of the flow runs.",
+    )
+
+
+def subflow_status(instance: Context) -> Callable[[Message], None]:
+    """Return the handler of a subflow's status output, which sets the instance's status.
+
+    Source: Node-RED, ``start`` in ``flows/Subflow.js``.
+    """
+
+    def receive(msg: Message) -> None:
+        payload, status = msg.get("payload", UNDEFINED), msg.get("status")
+        if isinstance(payload, str):
+            shown = {"text": payload}
+        elif isinstance(payload, dict) and (not payload or any(f in payload for f in _FIELDS)):
+            shown = payload
+        elif payload is not UNDEFINED:
+            text = inspect(payload)
+            cut = len(text) > MAX_STATUS_CHARS
+            shown = {"text": f"{text[:MAX_STATUS_CHARS]}..." if cut else text}
+        elif isinstance(status, dict):
+            shown = status
+        else:
+            return
+        instance.status(**status_arguments(shown))
+
+    return receive

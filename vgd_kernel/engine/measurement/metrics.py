@@ -1,0 +1,168 @@
+"""Always-on metrics of a run: counts, rates, durations, sizes and shares of CPU time.
+
+Counts are exact. Durations and sizes are sampled (see `sampling`), so the values derived from them
+(``bytes``, ``cpu_s``) are estimates. Everything is computed on request.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.measurement.counters import NodeCounters
+from vgd_kernel.engine.scheduling.sampling import Samples
+
+RATE_OVER_S = 1.0
+"""The minimum window of a rate, which starts at the latest reading that is at least this old."""
+
+_NONE = Samples()
+"""A read-only placeholder for nodes without samples."""
+
+
+@dataclass(frozen=True, slots=True)
+class PortMetrics:
+    """The metrics of one output port. Each of its wires carries every message that it sends.
+
+    Attributes:
+        wires: The IDs of the connected nodes.
+        sent: The number of messages sent, whether or not the port is connected.
+        rate: The recent number of messages per second.
+        bytes: Estimated bytes sent over each wire: ``sent`` times the mean size of the messages
+            that were measured when they reached a node at a wire's end.
+    """
+
+    wires: tuple[str, ...]
+    sent: int
+    rate: float
+    bytes: int
+
+
+@dataclass(frozen=True, slots=True)
+class NodeMetrics:
+    """The metrics of one node since the start of the run.
+
+    Attributes:
+        received: The number of messages received.
+        errors: The number of exceptions raised and errors reported.
+        rate: The recent number of messages received per second (`RATE_OVER_S`).
+        p50_us: The median handler duration in microseconds, or 0 if nothing has been timed. An
+            asynchronous handler is timed until it completes.
+        p99_us: The 99th percentile of the handler duration.
+        max_us: The maximum measured handler duration.
+        timed: The number of handler calls that were timed.
+        bytes: Estimated bytes received: ``received`` times the mean size of measured messages.
+        cpu_s: The estimated time that its handlers and timers have occupied the run, in seconds.
+        cpu_share: Its fraction (0 to 1) of the time used by all nodes in the run.
+        ports: Its output ports.
+        totals: The node's own counters, such as a model's tokens and cost.
+    """
+
+    received: int
+    errors: int
+    rate: float
+    p50_us: float
+    p99_us: float
+    max_us: float
+    timed: int
+    bytes: int
+    cpu_s: float
+    cpu_share: float
+    ports: tuple[PortMetrics, ...]
+    totals: Mapping[str, float] = field(default_factory=dict)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return a JSON object with the attributes as keys; each total is a key of its own."""
+        attributes = asdict(self)
+        totals = attributes.pop("totals")
+        return attributes | {name: n for name, n in totals.items() if name not in attributes}
+
+
+@dataclass(frozen=True, slots=True)
+class _Reading:
+    time_s: float
+    counts: Mapping[str, NodeCounters]
+
+
+class Metrics:
+    """Computes the metrics of one run."""
+
+    def __init__(
+        self,
+        nodes: Mapping[str, RunningNode],
+        count: Callable[[], Mapping[str, NodeCounters]],
+        now: Callable[[], float],
+    ) -> None:
+        """``count`` returns the counters of the nodes, and ``now`` monotonic seconds."""
+        self._nodes = nodes
+        self._count = count
+        self._now = now
+        self._readings = deque((_Reading(now(), {}),))
+
+    def of_nodes(
+        self,
+        ids: Iterable[str] | None = None,
+        counts: Mapping[str, NodeCounters] | None = None,
+    ) -> dict[str, NodeMetrics]:
+        """Return the metrics of the given nodes, or of all, by ID.
+
+        Pass ``counts`` if the current counters are already known.
+        """
+        counts, now_s = self._count() if counts is None else dict(counts), self._now()
+        before = self._baseline(_Reading(now_s, counts))
+        seconds = max(now_s - before.time_s, 1e-9)
+        total_s = sum(node.samples.cpu_s for node in self._nodes.values() if node.samples)
+        return {
+            id: self._of_node(self._nodes[id], counts[id], before.counts.get(id), seconds, total_s)
+            for id in (self._nodes if ids is None else ids)
+        }
+
+    def seen_by(self, id: str) -> Any:
+        """Return a preview of a message that a node received recently, or None."""
+        node = self._nodes.get(id)
+        return node.samples.seen if node is not None and node.samples else None
+
+    def _baseline(self, reading: _Reading) -> _Reading:
+        """Return the reading that rates are computed from, and store this one if it is due."""
+        readings = self._readings
+        while len(readings) > 1 and reading.time_s - readings[1].time_s >= RATE_OVER_S:
+            readings.popleft()
+        if reading.time_s - readings[-1].time_s >= RATE_OVER_S:
+            readings.append(reading)
+        return readings[0]
+
+    def _of_node(
+        self,
+        node: RunningNode,
+        counted: NodeCounters,
+        before: NodeCounters | None,
+        seconds: float,
+        total_s: float,
+    ) -> NodeMetrics:
+        samples = node.samples or _NONE
+        times = samples.times
+        return NodeMetrics(
+            received=counted.received,
+            errors=counted.errors,
+            rate=(counted.received - (before.received if before else 0)) / seconds,
+            p50_us=times.quantile(0.5) * 1e6,
+            p99_us=times.quantile(0.99) * 1e6,
+            max_us=times.max_s * 1e6,
+            timed=times.total,
+            bytes=int(samples.mean_bytes * counted.received),
+            cpu_s=samples.cpu_s,
+            cpu_share=samples.cpu_s / total_s if total_s else 0.0,
+            ports=tuple(self._ports(node, counted, before, seconds)),
+            totals=dict(samples.totals),
+        )
+
+    def _ports(
+        self, node: RunningNode, counted: NodeCounters, before: NodeCounters | None, seconds: float
+    ) -> Iterator[PortMetrics]:
+        for number, (wires, sent) in enumerate(zip(node.plan.wires, counted.sent, strict=True)):
+            earlier = before.sent[number] if before and number < len(before.sent) else 0
+            ends = (self._nodes[id].samples or _NONE for id in wires)
+            mean = next((end.mean_bytes for end in ends if end.sized), 0.0)
+            yield PortMetrics(wires, sent, (sent - earlier) / seconds, int(sent * mean))

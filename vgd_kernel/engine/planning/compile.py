@@ -1,0 +1,386 @@
+"""Compiles a flow document into a plan: the nodes to run, their configs and their wires.
+
+Compilation is pure and starts nothing. Invalid nodes are left out of the plan and reported.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Container, Iterable, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, cast
+
+import msgspec
+
+from vgd_kernel.engine.planning.environment import Environment
+from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy
+from vgd_kernel.model.errors import NodeConfigError, Problem
+from vgd_kernel.model.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.graph import missing_target, unknown_type
+from vgd_kernel.model.graphs import cut_graphs
+from vgd_kernel.model.guests import Guest
+from vgd_kernel.model.limits import check_limits
+from vgd_kernel.model.literal_secrets import conceal_literals
+from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.wiring import wires_of
+
+
+@dataclass(frozen=True, slots=True)
+class NodePlan:
+    """One node that will run.
+
+    Attributes:
+        entry: Its entry, with environment variables substituted.
+        config: Its parsed config; None for nodes that the engine runs itself (subflow instances).
+        wires: For each output port, the IDs of the connected nodes that are in the plan.
+        dead_ends: Like ``wires``, for connected nodes that were left out because of an error; empty
+            if there are none.
+    """
+
+    entry: Entry
+    config: Node | None
+    wires: tuple[tuple[str, ...], ...]
+    dead_ends: tuple[tuple[str, ...], ...] = ()
+
+    @property
+    def id(self) -> str:
+        return str(self.entry["id"])
+
+    @property
+    def type(self) -> str:
+        return str(self.entry["type"])
+
+    @property
+    def builtin_type(self) -> str:
+        """The unqualified type name if the type is built in; otherwise empty."""
+        return builtin_type(self.config)
+
+    @property
+    def name(self) -> str:
+        return str(self.entry.get("name") or "")
+
+    @property
+    def container(self) -> str:
+        """The ID of its tab or subflow instance; empty for global config nodes."""
+        return str(self.entry.get("z") or "")
+
+    @property
+    def group(self) -> str:
+        """The ID of its innermost group, or an empty string."""
+        return str(self.entry.get("g") or "")
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """A compiled flow document.
+
+    Attributes:
+        nodes: The nodes by ID, in start order.
+        flow: The document with subflows expanded.
+        environment: The environment variables of its nodes.
+        problems: All problems, including the reasons why nodes were left out.
+        findings: The problems in the configs of individual nodes, by node ID.
+        document: The source document.
+        has_guests: The plan includes community nodes.
+    """
+
+    nodes: dict[str, NodePlan]
+    flow: Expanded
+    environment: Environment
+    problems: tuple[Problem, ...]
+    findings: Mapping[str, tuple[Problem, ...]]
+    document: FlowDocument
+    has_guests: bool
+
+
+def compile_flow(
+    document: FlowDocument,
+    registry: Registry,
+    process_environment: Mapping[str, str],
+    previous: Plan | None = None,
+    stopped: Container[str] = (),
+) -> Plan:
+    """Return the plan of a document.
+
+    Args:
+        document: The flow.
+        registry: The node types.
+        process_environment: The outermost scope of environment variables.
+        previous: An earlier plan whose configs are reused, except for ``stopped`` nodes whose entry
+            is a different object now.
+        stopped: IDs of nodes in the earlier plan.
+    """
+    flow = cut_graphs(expand(document), registry)
+    environment = Environment(flow, process_environment)
+    configs = ConfigCache()
+    findings: dict[str, tuple[Problem, ...]] = {}
+    configured: dict[str, tuple[Entry, Node | None]] = {}
+    off = {id: flow.is_disabled(id) for id in flow.containers}
+    for id, entry in flow.nodes.items():
+        if entry.get("d") or off.get(str(entry.get("z") or "")):
+            continue
+        if previous is not None and _is_reusable(previous, id, entry, registry, stopped):
+            configured[id] = (previous.nodes[id].entry, previous.nodes[id].config)
+            node_problems = previous.findings.get(id, ())
+        else:
+            problems: list[Problem] = []
+            parsed = _configured(entry, registry, environment, configs, problems)
+            if parsed is not None:
+                configured[id] = parsed
+            node_problems = tuple(problems)
+        if node_problems:
+            findings[id] = node_problems
+    dropped = findings.keys() - configured.keys()
+    nodes = {
+        id: _planned(flow.nodes[id], entry, config, configured, dropped)
+        for id, (entry, config) in configured.items()
+    }
+    all_problems = (
+        *flow.problems,
+        *(problem for node_problems in findings.values() for problem in node_problems),
+        *_missing_targets(document, document),
+        *check_limits(document),
+    )
+    classes = {type(config) for _, config in configured.values()}
+    has_guests = any(Guest in cls.__mro__ for cls in classes)
+    ordered = _in_start_order(nodes)
+    return Plan(ordered, flow, environment, all_problems, findings, document, has_guests)
+
+
+def _is_reusable(
+    previous: Plan, id: str, entry: Entry, registry: Registry, stopped: Container[str]
+) -> bool:
+    """Return whether an earlier config can be reused: its node keeps running or is unchanged."""
+    before = previous.nodes.get(id)
+    if before is None or id not in stopped:
+        return before is not None
+    return before.entry is entry and not is_stale(previous, id, registry)
+
+
+def is_stale(plan: Plan, id: str, registry: Registry) -> bool:
+    """Return whether a node's config must be parsed again when the node restarts.
+
+    It may contain environment variables, or its type may now be a different class.
+    """
+    node = plan.nodes[id]
+    if node.entry is not plan.flow.nodes[id]:
+        return True
+    return node.config is not None and node.config.__class__ is not registry.get(node.type)
+
+
+def patch_plan(
+    previous: Plan,
+    document: FlowDocument,
+    edited: Collection[str],
+    stopped: set[str],
+    registry: Registry,
+) -> Plan | None:
+    """Update a plan for a document in which only individual nodes changed.
+
+    The cost is proportional to the change, not to the size of the flow.
+
+    Args:
+        previous: The plan of the previous document.
+        document: The new document, which has the same IDs.
+        edited: IDs of the entries that differ.
+        stopped: IDs of nodes whose previous config is no longer valid.
+        registry: The node types.
+
+    Returns:
+        None if tabs, groups, subflows, links, config nodes or the set of running nodes changed, or
+        if the flow has drawn graphs.
+    """
+    entries = {id: document.entry(id) for id in edited}
+    if previous.flow.graphs or not all(
+        _is_single(previous, entry, registry) for entry in entries.values()
+    ):
+        return None
+    flow = replace(previous.flow, nodes=previous.flow.nodes | cast("dict[str, Entry]", entries))
+    changed = stopped.union(edited)
+    problems = [problem for problem in previous.problems if problem.node not in changed]
+    findings = dict(previous.findings)
+    dropped = {id for id in previous.findings if id not in previous.nodes}
+    configs, patched = ConfigCache(), {}
+    for id in changed:
+        raw = flow.nodes[id]
+        parsed: tuple[Entry, Node | None] | None = None
+        node_problems: list[Problem] = []
+        if id in previous.nodes and id not in stopped:
+            parsed = previous.nodes[id].entry, previous.nodes[id].config
+            node_problems += previous.findings.get(id, ())
+        elif not flow.is_node_disabled(raw):
+            parsed = _configured(raw, registry, previous.environment, configs, node_problems)
+        problems += node_problems
+        findings.pop(id, None)
+        if node_problems:
+            findings[id] = tuple(node_problems)
+        if (parsed is None) != (id not in previous.nodes):
+            return None
+        if parsed is None and bool(node_problems) != (id in dropped):
+            return None
+        if parsed is not None:
+            patched[id] = _planned(raw, *parsed, previous.nodes, dropped)
+    problems += _missing_targets((flow.nodes[id] for id in changed), document)
+    has_guests = previous.has_guests or any(
+        Guest in type(n.config).__mro__ for n in patched.values()
+    )
+    nodes = previous.nodes | patched
+    return Plan(nodes, flow, previous.environment, tuple(problems), findings, document, has_guests)
+
+
+def _is_single(plan: Plan, entry: Mapping[str, Any], registry: Registry) -> bool:
+    """Return whether an entry is an ordinary node whose type, tab and group are unchanged."""
+    before = plan.flow.nodes.get(entry["id"])
+    if before is None or any(before.get(key) != entry.get(key) for key in ("type", "z", "g")):
+        return False
+    if entry["type"].startswith((SUBFLOW_PREFIX, "link ")):
+        return False
+    cls = registry.get(entry["type"])
+    return cls is None or not (cls.spec.config or "graph" in cls.spec.roles)
+
+
+def _configured(
+    entry: Entry,
+    registry: Registry,
+    environment: Environment,
+    configs: ConfigCache,
+    problems: list[Problem],
+) -> tuple[Entry, Node | None] | None:
+    """Return an entry with variables substituted and its config; None after adding a problem."""
+    if entry["type"].startswith(SUBFLOW_PREFIX) or entry["type"] == STATUS_TYPE:
+        return entry, None
+    cls = registry.get(entry["type"])
+    if cls is None:
+        problems.append(unknown_type(entry, registry))
+        return None
+    substituted = cls._with_variables(
+        environment.substituted(entry), lambda name: environment.get(entry, name)
+    )
+    if entry["type"] != cls.spec.type and not builtin_type(cls):
+        substituted = {**substituted, "type": cls.spec.type}  # the name that its package knows
+    try:
+        return substituted, configs.read(cls, substituted, problems)
+    except NodeConfigError:
+        return None  # it is among the problems
+
+
+def _missing_targets(entries: Iterable[Mapping[str, Any]], ids: Container[str]) -> list[Problem]:
+    """Return a problem for each wire whose target does not exist."""
+    return [
+        missing_target(entry, port, target)
+        for entry in entries
+        if entry.get("wires")
+        for port, target in wires_of(entry)
+        if target not in ids
+    ]
+
+
+def _planned(
+    raw: Entry, entry: Entry, config: Node | None, running: Container[str], dropped: Collection[str]
+) -> NodePlan:
+    dead_ends = _wires(raw, config, dropped) if dropped else ()
+    return NodePlan(
+        entry, config, _wires(raw, config, running), dead_ends if any(dead_ends) else ()
+    )
+
+
+def _wires(
+    entry: Entry, config: Node | None, running: Container[str]
+) -> tuple[tuple[str, ...], ...]:
+    """Return the wires to running nodes, for each port that the type or the entry has."""
+    count = 1 if config is None else config.spec.count_outputs(entry)
+    wires: Any = entry.get("wires")
+    ports: list[tuple[str, ...]] = [
+        tuple([t for t in targets if t.__class__ is str and t in running])
+        if targets.__class__ is list
+        else ()
+        for targets in (wires if wires.__class__ is list else ())
+    ]
+    while len(ports) > count and not _leads_anywhere(wires[len(ports) - 1]):
+        ports.pop()
+    return (*ports, *[()] * (count - len(ports)))
+
+
+def _leads_anywhere(targets: Any) -> bool:
+    return isinstance(targets, list) and any(isinstance(target, str) for target in targets)
+
+
+def _in_start_order(nodes: Mapping[str, NodePlan]) -> dict[str, NodePlan]:
+    """Return config nodes first, each after those that it uses; the others in document order."""
+    ordered: dict[str, NodePlan] = {}
+    visiting: set[str] = set()
+
+    def add(plan: NodePlan) -> None:
+        if plan.id in visiting:
+            return
+        visiting.add(plan.id)
+        for value in plan.entry.values():
+            used = nodes.get(value) if isinstance(value, str) else None
+            if used is not None and _is_config(used):
+                add(used)
+        ordered[plan.id] = plan
+
+    for plan in nodes.values():
+        if _is_config(plan):
+            add(plan)
+    return ordered | {id: plan for id, plan in nodes.items() if id not in ordered}
+
+
+def _is_config(plan: NodePlan) -> bool:
+    return plan.config is not None and plan.config.spec.config
+
+
+class ConfigCache:
+    """Parses the configs of one plan, and shares one object among nodes with equal settings.
+
+    Parsing is the largest cost of starting a node (30 us), and the config is its largest part (1.5
+    KB). Configs are frozen and hold no ID, position or wires, so they can be shared, and reused for
+    the next document where the entry is the same object.
+    """
+
+    def __init__(self) -> None:
+        self._read: dict[tuple[type[Node], bytes], Node] = {}
+
+    def read(self, cls: type[Node], entry: Mapping[str, Any], problems: list[Problem]) -> Node:
+        """Return the config for an entry whose variables are substituted, adding to ``problems``.
+
+        Raises:
+            NodeConfigError: The node cannot run; the reasons are in ``problems``.
+        """
+        key = None if cls.spec.config else _key(cls, entry)  # config nodes have an identity
+        cached = None if key is None else self._read.get(key)
+        if cached is not None:
+            return cached
+        conceal_literals(entry)
+        try:
+            config = cls.parse(entry)
+        except NodeConfigError as error:
+            problems += error.problems
+            return cls.load(entry)
+        if not cls.absent.keys() <= entry.keys():
+            config = cls.load(entry)
+        if key is not None:
+            self._read[key] = config
+        return config
+
+
+def _key(cls: type[Node], entry: Mapping[str, Any]) -> tuple[type[Node], bytes] | None:
+    """Return the cache key of an entry's config; None if the entry is not plain data."""
+    data = {name: value for name, value in entry.items() if name not in DOCUMENT_FIELDS}
+    try:
+        return cls, msgspec.msgpack.encode(data)  # as in JSON, but 1, 1.0 and true are different
+    except (TypeError, ValueError, OverflowError, RecursionError):
+        return None
+
+
+def flow_policy(plan: Plan, platform: Policy = TRUSTED) -> Policy:
+    """Return the platform's policy, restricted by sandbox nodes that cover the whole flow."""
+    policy = platform
+    for node in plan.nodes.values():
+        if node.builtin_type == SANDBOX_TYPE:
+            config: Any = node.config
+            if config.scope == "flow":
+                policy = policy.stricter(config.policy(platform))
+    return policy

@@ -1,0 +1,220 @@
+"""Decides which tabs run in Node-RED's runtime, and which of their nodes stay in Python.
+
+A tab with a community node is an *island*, and so is every tab that shares links, connections or
+the global context with one. Node-RED's own code runs the core nodes of an island. A node stays in
+Python if Node-RED lacks it, or lacks something that the run promises for it (`Guarantees`).
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple
+
+from vgd_kernel.engine.planning.compile import NodePlan, Plan
+from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.guests import Guest
+from vgd_kernel.model.node_names import display_name, name_and_type
+from vgd_kernel.model.reach import calls_by_name, texts_in, uses_global
+
+_HOLDING = frozenset({"batch", "csv", "delay", "join", "rbe", "sort", "split", "trigger"})
+FILE_TYPES = frozenset({"exec", "file", "file in", "watch"})
+_SUPERVISED = frozenset({"http request", "mqtt in", "mqtt out"})
+_WEBSOCKETS = frozenset({"websocket-client", "websocket-listener"})
+_SELF_CONTAINED = _HOLDING | FILE_TYPES | {
+    "change", "html", "http request", "json", "junction", "range", "switch", "template", "xml",
+    "yaml",
+}  # fmt: skip
+"""Types that share nothing but messages with other nodes, unless they name a context."""
+
+_CORE = _SELF_CONTAINED | _SUPERVISED | _WEBSOCKETS | {
+    "function", "http in", "http response", "inject", "link call", "link in", "link out", "tcp in",
+    "tcp out", "tcp request", "udp in", "udp out", "websocket in", "websocket out",
+}  # fmt: skip
+_COMMON = frozenset({"catch", "complete", "inject", "status"})
+_CONTEXT = re.compile(r"\b(?:flow|global)(?:Context)?\b")
+
+
+class TabEngine(NamedTuple):
+    """The engine that runs a tab, and a sentence with the reason."""
+
+    engine: Literal["python", "node-red"]
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class Guarantees:
+    """Guarantees that a run gives its core nodes, and that Node-RED would not.
+
+    Attributes:
+        is_confined: A sandbox guards them, so only community nodes run in Node.js.
+        keeps_state: Their held messages outlive the run.
+        is_deployed: MQTT is acknowledged after checkpoints, and requests have circuit breakers.
+        has_folder: Their paths are resolved through a `FlowFolder`.
+        guards_code: Functions may not access files.
+        has_virtual_time: Timers follow the clock of a test.
+    """
+
+    is_confined: bool = False
+    keeps_state: bool = False
+    is_deployed: bool = False
+    has_folder: bool = False
+    guards_code: bool = False
+    has_virtual_time: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Islands:
+    """The part of a plan that runs in Node-RED.
+
+    Attributes:
+        reasons: Why, by the id of the tab; nodes on no tab count as the tab ``""``.
+        hosted: Ids of the nodes that Node.js runs.
+    """
+
+    reasons: Mapping[str, str] = field(default_factory=dict)
+    hosted: frozenset[str] = frozenset()
+
+    def engines(self, plan: Plan) -> dict[str, TabEngine]:
+        """Return the engine of each tab."""
+        python = TabEngine("python", "Nothing on this tab needs Node-RED's runtime.")
+        tabs = {id: python for id, each in plan.flow.containers.items() if each.parent is None}
+        return tabs | {id: TabEngine("node-red", why) for id, why in self.reasons.items()}
+
+
+def find_islands(
+    plan: Plan, guarantees: Guarantees, demand: Callable[[Entry], str] | None = None
+) -> Islands:
+    """Return the islands of a plan; ``demand`` is `NodeRedDemand.reason`."""
+    guests = {id: node for id, node in plan.nodes.items() if Guest in type(node.config).__mro__}
+    if not guests and not (demand and any(demand(node.entry) for node in plan.nodes.values())):
+        return Islands()
+    reasons: dict[str, str] = {}
+    for node in guests.values():
+        if not _is_config(node):
+            reasons.setdefault(_tab(plan, node), f"It has the community node {_name(node)}.")
+    if guarantees.is_confined:
+        note = "Its other nodes run in Python, where the sandbox guards them."
+        return Islands({id: f"{why} {note}" for id, why in reasons.items()}, frozenset(guests))
+    able = {id: node for id, node in plan.nodes.items() if _can_move(node, guarantees)}
+    for node in able.values():
+        if demand is not None and (why := demand(node.entry)):
+            for user in _users(plan, node):
+                reasons.setdefault(_tab(plan, user), why)
+    if not reasons and not guests:
+        return Islands()
+    for node in able.values():
+        tab = _tab(plan, node)
+        if tab not in reasons and uses_global(node.entry, in_subflow=node.container != tab):
+            reasons[tab] = f"{_name(node)} shares the global context with nodes in Node-RED."
+    _spread(plan, able | guests, reasons)
+    moved = {
+        id for id, node in able.items() if any(_tab(plan, n) in reasons for n in _users(plan, node))
+    }
+    return Islands(reasons, frozenset(guests.keys() | moved - _behind_python(plan, moved, guests)))
+
+
+def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
+    kind, entry = node.builtin_type, node.entry
+    if kind not in _CORE:
+        return node.type.startswith(SUBFLOW_PREFIX)
+    if guarantees.has_virtual_time and (kind == "inject" or kind in _HOLDING):
+        return False
+    if kind == "function":
+        is_plain = entry.get("language") in (None, "", "javascript") and not entry.get("sandbox")
+        awaits_commits = any("replicated" in text for _, text in texts_in(entry))
+        return is_plain and not awaits_commits and not guarantees.guards_code
+    if kind == "inject":  # only an interval is frequent enough for its crossings to matter
+        return bool(entry.get("repeat")) or uses_global(entry, in_subflow=False)
+    if kind in _HOLDING or (kind == "switch" and _remembers(entry)):
+        return not (guarantees.keeps_state or guarantees.is_deployed)
+    if kind in FILE_TYPES:
+        return not guarantees.has_folder
+    return not (kind in _SUPERVISED and guarantees.is_deployed)
+
+
+def _remembers(switch: Entry) -> bool:
+    return bool(switch.get("repair")) or any(t in ("prev", "tail") for _, t in texts_in(switch))
+
+
+def _spread(plan: Plan, nodes: Mapping[str, NodePlan], reasons: dict[str, str]) -> None:
+    """Add the tabs that share something with an island."""
+    has_callers = any(calls_by_name(node.entry) for node in nodes.values())
+    sharers: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)
+    for node in nodes.values():
+        for shared in () if _is_config(node) else _shared(plan, node, has_callers=has_callers):
+            sharers[shared][_tab(plan, node)] = None
+    islands = list(reasons)
+    for island in islands:
+        around = plan.flow.containers.get(island)
+        label = (around.entry.get("label") if around else "") or island
+        for (_, what), tabs in sharers.items():
+            for tab in [tab for tab in tabs if tab not in reasons] if island in tabs else ():
+                reasons[tab] = f'It shares {what} with the tab "{label}", which runs in Node-RED.'
+                islands.append(tab)
+
+
+def _shared(plan: Plan, node: NodePlan, *, has_callers: bool) -> Iterator[tuple[str, str]]:
+    """Yield the id and the description of what a node may share with other tabs."""
+    if node.type == "link in":
+        yield node.id, "a link"
+    if has_callers and (node.type == "link in" or calls_by_name(node.entry)):
+        yield "", "link calls by name"
+    if node.config is not None and node.config.spec.shares == "sockets":
+        yield "", "TCP and UDP ports"
+    for _, text in texts_in(node.entry):
+        if (other := plan.nodes.get(text)) is None or other.config is None:
+            continue
+        if other.type == "link in":
+            yield text, "a link"
+        elif other.config.spec.config and other.config.spec.shares != "settings":
+            yield text, _name(other)
+
+
+def _behind_python(plan: Plan, moved: set[str], guests: Mapping[str, NodePlan]) -> set[str]:
+    """Return the nodes that only Python nodes feed: left there, they see exact Python values."""
+    senders: dict[str, set[str]] = defaultdict(set)
+    for node in plan.nodes.values():
+        for port in node.wires:
+            for id in port:
+                senders[id].add(node.id)
+    others = plan.nodes.keys() - moved - guests.keys()
+    python = {id for id in others if plan.nodes[id].type not in _COMMON}
+    waiting = list(python)
+    while waiting:
+        for id in {id for port in plan.nodes[waiting.pop()].wires for id in port} - python:
+            node = plan.nodes[id]
+            is_free = node.config is None or node.builtin_type in _SELF_CONTAINED
+            if is_free and senders[id] <= python and not _names_context(node.entry):
+                python.add(id)
+                waiting.append(id)
+    return python
+
+
+def _names_context(entry: Entry) -> bool:
+    return any(_CONTEXT.search(text) for _, text in texts_in(entry))
+
+
+def _users(plan: Plan, node: NodePlan) -> list[NodePlan]:
+    """Return the nodes that use a config node; for any other node, the node itself."""
+    if not _is_config(node):
+        return [node]
+    return [n for n in plan.nodes.values() if n is not node and node.id in n.entry.values()]
+
+
+def _is_config(node: NodePlan) -> bool:
+    return node.config is not None and node.config.spec.config
+
+
+def _tab(plan: Plan, node: NodePlan) -> str:
+    id = node.container
+    while (around := plan.flow.containers.get(id)) is not None and around.parent is not None:
+        id = around.parent
+    return id
+
+
+def _name(node: NodePlan) -> str:
+    return name_and_type(display_name(node.id, node.name, node.type), node.type)

@@ -1,0 +1,156 @@
+"""Tracks a run's tasks and pending timers, to detect when the run is idle."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection, Coroutine, Hashable, Mapping
+from itertools import takewhile
+from typing import Any
+
+from vgd_kernel.engine.folder_use import FolderUse
+from vgd_kernel.engine.scheduling.scheduler import Scheduler
+
+
+class Activity:
+    """Counts the work that keeps a run busy, and wakes waiters when the run becomes idle.
+
+    Attributes:
+        closed: No more tasks are started.
+        begun: The number of tasks started so far, excluding source tasks.
+    """
+
+    def __init__(
+        self, loop: asyncio.AbstractEventLoop, queue: Scheduler, folder: FolderUse | None = None
+    ) -> None:
+        self._loop = loop
+        self._queue = queue
+        self._folder = folder
+        self._busy = 0
+        self.closed = False
+        self._waiters: list[asyncio.Future[None]] = []
+        self.begun = 0
+        self._tasks: dict[asyncio.Task[None], Hashable] = {}
+        self._working: dict[asyncio.Future[None], int] = {}  # non-source tasks, oldest first
+
+    @property
+    def idle(self) -> bool:
+        """Nothing is queued, running or due."""
+        return not self._busy and not self._queue.pending
+
+    def begin(self) -> None:
+        """Count one more unit of pending work."""
+        self._busy += 1
+
+    def end(self) -> None:
+        """Count one unit of pending work as finished."""
+        self._busy -= 1
+        assert self._busy >= 0, "more ended than began"
+        self.settle()
+
+    def settle(self) -> None:
+        """Wake the waiters if the run is idle."""
+        if self._waiters and self.idle:
+            for waiter in self._waiters:
+                if not waiter.done():
+                    waiter.set_result(None)
+            self._waiters.clear()
+
+    async def wait_idle(self, timeout_s: float | None) -> bool:
+        """Wait until the run is idle; return False on timeout."""
+        try:
+            async with asyncio.timeout(timeout_s):
+                while not self.idle:
+                    waiter = self._loop.create_future()
+                    self._waiters.append(waiter)
+                    await waiter
+        except TimeoutError:
+            return False
+        return True
+
+    async def wait_settled(self, timeout_s: float | None) -> bool:
+        """Wait until nothing is queued or running, ignoring timers; return False on timeout."""
+        try:
+            async with asyncio.timeout(timeout_s):
+                while self._working or self._queue.pending:
+                    if self._queue.pending:
+                        await asyncio.sleep(0)
+                    else:
+                        await asyncio.wait(self._working, return_when=asyncio.FIRST_COMPLETED)
+        except TimeoutError:
+            return False
+        return True
+
+    def spawn(
+        self, work: Coroutine[Any, Any, None], *, owner: Hashable, source: bool = False
+    ) -> asyncio.Task[None] | None:
+        """Run a coroutine that reports its own errors; return None after `cancel`.
+
+        Args:
+            work: The coroutine.
+            owner: The node that owns the task; its string form names the task.
+            source: The task runs until the run stops, and does not count as busy.
+        """
+        if self.closed:
+            work.close()
+            return None
+        task = self._loop.create_task(work if self._folder is None else self._folder.stepping(work))
+        self._tasks[task] = owner
+        if not source:
+            self.begun += 1
+            self._working[task] = self.begun
+            self.begin()
+
+        def finished(task: asyncio.Task[None]) -> None:
+            self._tasks.pop(task, None)
+            self._working.pop(task, None)
+            if not source:
+                self.end()
+
+        task.add_done_callback(finished)
+        return task
+
+    def promise(self) -> asyncio.Future[None]:
+        """Return a future that barriers wait for as if it were a task started now."""
+        future: asyncio.Future[None] = self._loop.create_future()
+        self.begun += 1
+        self._working[future] = self.begun
+        future.add_done_callback(self._working.pop)
+        return future
+
+    def renew(self, task: asyncio.Task[None] | None) -> None:
+        """Treat a task as started now, because it took on work that barriers must wait for."""
+        if task is not None and self._working.pop(task, None) is not None:
+            self.begun += 1
+            self._working[task] = self.begun
+
+    def working_owners(self) -> set[Hashable]:
+        """Return the owners of the running tasks, excluding source tasks."""
+        return {owner for task, owner in self._tasks.items() if task in self._working}
+
+    def owners_of(self, tasks: Collection[Any]) -> set[Hashable]:
+        """Return the owners of running tasks; None stands for all promises."""
+        return set(map(self._tasks.get, tasks))
+
+    def working_since(self, begun: int) -> set[asyncio.Future[None]]:
+        """Return the running tasks that were started after the first ``begun`` tasks."""
+        newest = reversed(self._working.items())
+        return {task for task, _ in takewhile(lambda item: item[1] > begun, newest)}
+
+    async def cancel(self, timeout_s: float) -> list[str]:
+        """Cancel all tasks and refuse new ones; return the owners of those that timed out."""
+        self.closed = True
+        return await _cancel(dict(self._tasks), timeout_s)
+
+    async def cancel_of(self, owners: Collection[Hashable], timeout_s: float) -> list[str]:
+        """Cancel the tasks of some owners; return those whose tasks did not end in time."""
+        tasks = {task: owner for task, owner in self._tasks.items() if owner in owners}
+        return await _cancel(tasks, timeout_s)
+
+
+async def _cancel(tasks: Mapping[asyncio.Task[None], Hashable], timeout_s: float) -> list[str]:
+    for task in tasks:
+        task.cancel()
+    if not tasks:
+        return []
+    _, left = await asyncio.wait(tasks, timeout=timeout_s)
+    return [str(tasks[task]) for task in left]

@@ -1,0 +1,140 @@
+"""Lends context values to Node.js; the other end is the community feature's ``contexts.js``.
+
+Node.js *opens* a scope when it first uses it. From then on it owns every key of that scope except
+the *home* keys, which it takes on demand. Python recalls a key before using it, so a value has one
+owner at a time and is transferred only when both sides use it. The stores hold the last copy that
+Node.js saved, which is what snapshots, backends and the next Node.js process get.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.engine.state.context_store import CommittedStore, NamedStore
+from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.model.context_backend import ScopeId
+from vgd_kernel.model.message import UNDEFINED, clone_value
+
+
+@dataclass(slots=True)
+class _Recalled:
+    """A value as it came from Node.js, which keeps the live object unless Python changes it."""
+
+    copy: Any
+    is_fresh: bool = True
+
+    def expire(self) -> None:
+        self.is_fresh = False
+
+    def matches(self, value: Any) -> bool:
+        try:
+            return value is self.copy or bool(value == self.copy)
+        except (ValueError, TypeError, RecursionError):  # tables, cycles
+            return False
+
+
+class Loans:
+    """The context values lent to one Node.js process; implements `Borrower`."""
+
+    def __init__(
+        self, contexts: Contexts, recall: Callable[..., None], remove: Callable[[str, str], None]
+    ) -> None:
+        """Lend until `close`; see `RunView.lend_contexts`."""
+        self._contexts, self._recall, self._remove = contexts, recall, remove
+        self._loop = asyncio.get_running_loop()
+        self._home: dict[tuple[str, ScopeId], dict[Any, _Recalled | None]] = {}
+        self._awaited: tuple[str, ScopeId, Any] | None = None
+        for store in contexts.stores.values():
+            store.borrower = self
+
+    def close(self) -> None:
+        """Take back ownership of all values, because the process has exited."""
+        for store in self._contexts.stores.values():
+            store.borrower = None
+
+    # Called by the stores
+
+    def fetch(self, store: NamedStore, scope: ScopeId, key: Any, *, to_change: bool) -> None:
+        """Recall a key from Node.js."""
+        home = self._home.get((store.name, scope))
+        if home is None:
+            return
+        known = home.get(key)
+        if known is not None and not known.is_fresh:  # the live object may have changed
+            if known.matches(_value(store, scope, key)):
+                del home[key]
+            else:
+                home[key] = None
+        if key not in home:
+            self._awaited = store.name, scope, str(key)
+            try:
+                self._recall(*self._awaited)
+            finally:
+                self._awaited = None
+            value = _value(store, scope, key)
+            known = home[key] = None if to_change else _Recalled(clone_value(value))
+            if known is not None and isinstance(value, (dict, list)):
+                self._loop.call_soon_threadsafe(known.expire)
+        elif to_change:
+            home[key] = None
+
+    def update(self, store: NamedStore, scope: ScopeId | None = None) -> None:
+        """Bring the copies of a scope, or of all, up to date."""
+        if scope is None and self._home:
+            self._recall()
+        elif (store.name, scope) in self._home:
+            self._recall(store.name, scope)
+
+    def removed(self, store: NamedStore, scope: ScopeId) -> None:
+        if self._home.pop((store.name, scope), None) is not None:
+            self._remove(store.name, scope)
+
+    # Called by Node.js
+
+    def handlers(self) -> Mapping[str, Callable[..., Any]]:
+        """Return the handlers by the names that the script calls."""
+        everywhere = self._contexts.store("global", "", "")
+        return {
+            "context.stores": lambda: (everywhere.stores, dict(everywhere.seed)),
+            "context.open": self._open,
+            "context.keys": self._keys,
+            "context.take": self._take,
+            "context.save": self.save,
+        }
+
+    def _open(self, name: str, scope: ScopeId) -> list[str] | None:
+        if _is_shared(self._contexts.stores[name]):
+            return None
+        self._contexts.stores[name].values.setdefault(scope, {})  # so that it can be removed
+        home = self._home[name, scope] = dict.fromkeys(self._keys(name, scope))
+        return list(home)
+
+    def _keys(self, name: str, scope: ScopeId) -> list[str]:
+        return list(self._contexts.stores[name].record(scope))
+
+    def _take(self, name: str, scope: ScopeId, key: str) -> list[Any] | None:
+        """Return the value in a list; an empty one if it is unchanged, None for "ask again"."""
+        if self._awaited == (name, scope, key):
+            return None
+        value = _value(self._contexts.stores[name], scope, key)
+        known = self._home.get((name, scope), {}).pop(key, None)
+        return [] if known is not None and known.matches(value) else [value]
+
+    def save(self, name: str, scope: ScopeId, key: str, value: Any) -> None:
+        """Store the copy of a value that Node.js owns."""
+        store, home = self._contexts.stores[name], self._home.get((name, scope))
+        if _is_shared(store) or (home is not None and key not in home):
+            store.put(scope, key, value)
+
+
+def _value(store: NamedStore, scope: ScopeId, key: Any) -> Any:
+    return store.record(scope).get(key, UNDEFINED)
+
+
+def _is_shared(store: NamedStore) -> bool:
+    """Return whether others see or write a store, so that Node.js returns each value at once."""
+    is_watched = store.backend is not None and store.backend.refresh is not None
+    return is_watched or isinstance(store, CommittedStore)

@@ -1,0 +1,300 @@
+"""The context stores and node states of a run.
+
+They follow Node-RED when the flow changes: `clean` removes the data of deleted nodes and flows from
+every store, and `forget_node` removes a stopped node's in-memory data.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
+from itertools import islice
+from typing import Any
+
+from vgd_kernel.engine.state.context_store import (
+    CommittedStore,
+    NamedStore,
+    ScopeStore,
+    UnlistedValues,
+)
+from vgd_kernel.engine.state.custody import Custody
+from vgd_kernel.engine.state.snapshot import HELD, fingerprint, make_snapshot
+from vgd_kernel.model.context import DEFAULT_STORE, Scope
+from vgd_kernel.model.context_backend import ContextBackend, ScopeId
+from vgd_kernel.model.expand import Expanded
+from vgd_kernel.model.holding import group_in, message_in
+from vgd_kernel.model.message import UNDEFINED, clone_value
+from vgd_kernel.model.people import DURABLE_PREFIX
+from vgd_kernel.model.replicated import REPLICATED, is_declared
+
+logger = logging.getLogger(__name__)
+
+GLOBAL: ScopeId = "global"
+
+MEMORY = "memory"
+"""Node-RED's name for the only store when none are configured."""
+
+Warn = Callable[[str], None]
+
+
+class Contexts:
+    """The context stores and node states of a run.
+
+    Attributes:
+        states: The state of each node, by ID.
+        stores: The named stores, in configuration order.
+        default: The name of the default store.
+        holders: For each node ID, a function that returns the items that the node holds, and its
+            mode.
+        on_holder: Called when a node is added to `holders`.
+        logs: Checkpointed items that no node has claimed yet, by node ID or log name.
+        log_modes: The mode of the node that wrote each log.
+        custody: The run's `Custody`, if these contexts belong to a run.
+    """
+
+    def __init__(
+        self,
+        flow: Expanded,
+        global_values: Mapping[str, Any],
+        snapshot: Mapping[str, Any] | None,
+        *,
+        backends: Mapping[str, ContextBackend | None] | None = None,
+        default: str = "",
+        warn: Warn = logger.warning,
+    ) -> None:
+        """Restore the contexts.
+
+        Args:
+            flow: Defines how containers are nested.
+            global_values: Fallback values for the global context.
+            snapshot: A result of `snapshot` to resume from.
+            backends: The backend of each store (None for memory); defaults to one memory store.
+            default: The name of the default store; the first one if empty.
+            warn: Logs a warning for the flow's author.
+        """
+        saved = clone_value(dict(snapshot or {}))
+        backends = backends or {MEMORY: None}
+        if is_declared(container.entry for container in flow.containers.values()):
+            backends = {**backends, REPLICATED: backends.get(REPLICATED)}
+        self.stores = {
+            name: CommittedStore(backend, warn) if name == REPLICATED else NamedStore(name, backend)
+            for name, backend in backends.items()
+        }
+        self.default = default or next(iter(self.stores))
+        self._flow = flow
+        entries = saved.get("entries", {})
+        self.states: dict[str, dict[str, Any]] = {
+            id: state
+            for id, state in saved.get("states", {}).items()
+            if id not in entries or entries[id] == self.fingerprint(id)
+        }
+        for id, state in saved.get("states", {}).items():
+            if id not in self.states and id in flow.nodes:
+                self._keep_lasting(id, state)
+        self.holders: dict[str, tuple[Callable[[], Iterable[Any]], str]] = {}
+        self.on_holder: Callable[[], None] = lambda: None
+        self.logs: dict[str, list[Any]] = saved.get("logs", {})
+        self.log_modes: dict[str, str] = saved.get("modes", {})
+        self.custody: Custody | None = None
+        known = set(self._known_scopes()) if saved else set()
+        for name, scopes in saved.get("contexts", {}).items():
+            store = self.stores.get(name, self.stores[self.default])
+            store.values.update({id: values for id, values in scopes.items() if id in known})
+        self._configured = backends != {MEMORY: None}
+        is_unlisted = isinstance(global_values, UnlistedValues)
+        self._seed = UnlistedValues(global_values) if is_unlisted else dict(global_values)
+        self._warn = warn
+        self._unknown: set[str] = set()
+        self._scopes: dict[ScopeId, ScopeStore] = {}
+
+    # Used by nodes
+
+    def state(self, id: str) -> MutableMapping[str, Any]:
+        """Return the state of a node."""
+        return self.states.setdefault(id, {})
+
+    def hold(self, id: str, held: Callable[[], Iterable[Any]], mode: str = "") -> list[Any]:
+        """Register the function that lists a node's held items; return the items saved for it.
+
+        A modified node also gets the items of a checkpoint, if its ``mode`` is unchanged.
+        """
+        self.holders[id] = held, mode
+        self.on_holder()
+        if id in self.logs and self.log_modes.get(id) == mode:
+            self.states.get(id, {}).pop(HELD, None)
+            return self.logs.pop(id)
+        pieces = self.states[id].pop(HELD, None) if id in self.states else None
+        return pieces if isinstance(pieces, list) else []
+
+    def holds_messages(self) -> bool:
+        """Return whether any node holds a message; one item of another kind may come first."""
+        pieces = (piece for held, _ in self.holders.values() for piece in islice(held(), 2))
+        return any(message_in(each) is not None or group_in(each) is not None for each in pieces)
+
+    def take_orphans(self) -> list[tuple[str, list[Any]]]:
+        """Remove and return the logs that no started node has claimed."""
+        logs, self.logs, self.log_modes = self.logs, {}, {}
+        return list(logs.items())
+
+    def all_states(self) -> dict[str, Mapping[str, Any]]:
+        """Return the states of all nodes, with their held items under `HELD`."""
+        states: dict[str, Mapping[str, Any]] = dict(self.states)
+        for id, (held, _) in self.holders.items():
+            pieces = list(held())
+            if pieces:
+                states[id] = {**states.get(id, {}), HELD: pieces}
+        return states
+
+    def store(self, scope: Scope, id: str, container: str) -> ScopeStore:
+        """Return a node's store for a scope; ``container`` is its tab or instance, or empty."""
+        if scope == "global":
+            return self._scope(GLOBAL)
+        if scope == "flow":
+            return self._flow_scope(container)
+        return self._scope(self.node_scope(id, container))
+
+    def find(self, name: str) -> NamedStore:
+        """Return a store by name; the default one, with a warning, when there is none."""
+        store = self.stores.get(name)
+        if store is None:
+            store = self.stores[self.default]
+            if name not in (DEFAULT_STORE, "_", *self._unknown):
+                self._unknown.add(name)
+                known = ", ".join(self.stores)
+                self._warn(
+                    f'Unknown context store "{name}". The default store "{self.default}" is used '
+                    f"instead. Configure the store, or use one of: {known}."
+                )
+        return store
+
+    def node_scope(self, id: str, container: str) -> ScopeId:
+        """Return the ID of a node's scope; in a subflow it uses the ID from the definition."""
+        around = self._flow.containers.get(container)
+        inside = around is not None and around.parent is not None
+        own = id.removeprefix(f"{container}-") if inside else id
+        return f"{own}:{container}" if container else own
+
+    def _flow_scope(self, id: str) -> ScopeStore:
+        container = self._flow.containers.get(id)
+        around = container.parent if container is not None else None
+        parent = self._scope(GLOBAL) if around is None else self._flow_scope(around)
+        return self._scope(id, parent)
+
+    def _scope(self, scope: ScopeId, parent: ScopeStore | None = None) -> ScopeStore:
+        store = self._scopes.get(scope)
+        if store is None:
+            seed = self._seed if scope == GLOBAL else None
+            names = (self.default, *(name for name in self.stores if name != self.default))
+            store = self._scopes[scope] = ScopeStore(
+                scope, self.find, parent=parent, seed=seed, stores=names
+            )
+        return store
+
+    # Used by deployments
+
+    def suspend(self, ids: Iterable[str]) -> None:
+        """Move the held items of nodes into their states, where `hold` finds them at restart."""
+        for id in ids:
+            if id in self.holders and (pieces := list(self.holders.pop(id)[0]())):
+                self.state(id)[HELD] = pieces
+
+    def forget_node(self, id: str, container: str, *, keeps_context: bool = False) -> None:
+        """Drop a stopped node's state, and its context if that is only in memory.
+
+        Call this for every node that a deployment stops, even if it restarts. With configured
+        stores the context is preserved, as in Node-RED. `DURABLE_PREFIX` values always are.
+        """
+        self._keep_lasting(id, self.states.pop(id, {}))
+        held, mode = self.holders.pop(id, (None, ""))
+        if held is not None and self.custody is not None and self.custody.is_on:
+            self.logs[id], self.log_modes[id] = list(held()), mode
+        if not self._configured and not keeps_context:
+            scope = self.node_scope(id, container)
+            self.stores[self.default].remove(scope)
+
+    def _keep_lasting(self, id: str, state: Mapping[Any, Any]) -> None:
+        if lasting := {
+            key: value for key, value in state.items() if str(key).startswith(DURABLE_PREFIX)
+        }:
+            self.states[id] = lasting
+
+    def clean(self, flow: Expanded) -> None:
+        """Switch to a changed flow, and drop the contexts and states of everything deleted.
+
+        Disabled nodes still exist. Call this once, after nodes have stopped and before others
+        start.
+        """
+        self._flow = flow
+        if any(store.last_known for store in self.stores.values()):
+            known = set(self._known_scopes())
+            for store in self.stores.values():
+                for scope in tuple(store.last_known):
+                    if scope not in known:
+                        store.remove(scope)
+        for id in tuple(self.states):
+            if id not in flow.nodes:
+                del self.states[id]
+        for scope in tuple(self._scopes):
+            if scope != GLOBAL:
+                del self._scopes[scope]
+
+    def _known_scopes(self) -> Iterator[ScopeId]:
+        yield GLOBAL
+        yield from self._flow.containers
+        for id, entry in self._flow.nodes.items():
+            container = str(entry.get("z") or "")
+            yield container
+            yield self.node_scope(id, container)
+
+    def fingerprint(self, id: str) -> str:
+        """Return a digest of a node's settings; empty if there is no such node."""
+        entry = self._flow.nodes.get(id)
+        return "" if entry is None else fingerprint(entry)
+
+    # Used for inspection and persistence
+
+    def read(self, scope: ScopeId, store: str = DEFAULT_STORE) -> dict[str, Any]:
+        """Return the values of a scope by top-level key, as they are (not copies)."""
+        seen = self._scope(scope).keys(store)
+        values = {
+            **(self._seed if scope == GLOBAL else {}),
+            **self.find(store).record(scope),
+        }
+        return {key: values[key] for key in seen}
+
+    def write(self, scope: ScopeId, path: str, value: Any, store: str = DEFAULT_STORE) -> None:
+        """Set one value; missing parents are made.
+
+        Raises:
+            ExpressionError: The path is wrong.
+        """
+        self._scope(scope).set(path, value, store)
+
+    def delete(self, scope: ScopeId, path: str, store: str = DEFAULT_STORE) -> None:
+        """Delete one value.
+
+        Raises:
+            ExpressionError: The path is wrong.
+        """
+        self._scope(scope).set(path, UNDEFINED, store)
+
+    def snapshot(self, *, held: bool = True) -> dict[str, Any]:
+        """Return a copy of all serializable values, and log the others.
+
+        Stores with a backend are skipped. ``held`` includes the messages that nodes hold.
+        """
+        store = self.stores[self.default]
+        if store.borrower is not None:
+            store.borrower.update(store)
+        states = self.all_states() if held else self.states
+        memory = {name: s.values for name, s in self.stores.items() if s.backend is None}
+        entries = {id: self.fingerprint(id) for id, state in states.items() if state}
+        return make_snapshot(states, entries, memory)
+
+    async def flush(self) -> None:
+        """Write what changed to the backends."""
+        for store in self.stores.values():
+            if store.backend is not None:
+                for scope in tuple(store.mirrors):
+                    store.synchronize(scope)
+                await store.backend.flush()
