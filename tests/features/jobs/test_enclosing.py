@@ -83,7 +83,7 @@ async def test_a_success_is_mailed_with_owner_hub_link_and_report(root):
         )
         notifier = Notifier(store[NoticeTable], settings, None, root)
         await notifier.look()
-        await asyncio.gather(*notifier._telling.values())
+        await asyncio.gather(*notifier._tasks.values())
         await asyncio.gather(
             *(each._handler_coroutine for each in sessions), return_exceptions=True
         )

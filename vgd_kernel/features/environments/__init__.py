@@ -17,7 +17,7 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     exports=(
-        "wheels", "bundles", "cache", "index", "local", "locks", "prepared", "settings",
-        "transfer", "uv",
+        "bundles", "cache", "index", "local", "locks", "prepared", "settings",
+        "transfer", "uv", "wheels",
     )
 )  # fmt: skip

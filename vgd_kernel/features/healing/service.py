@@ -195,7 +195,7 @@ class Healing:
                 logger.warning("Cannot store incidents: %s", error)
                 self._unsaved = unsaved | self._unsaved
 
-    # -- people --------------------------------------------------------------------------------
+    # -- users ---------------------------------------------------------------------------------
 
     def overview(self, *, since: float = 0.0, flow: str = "") -> Json:
         """Return open incidents and those that ended after a time, rules and the outlook."""

@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from vgd_kernel.features.history.views import Json
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.history.graph import Graph
 from vgd_kernel.services.history.stored import StoredRun
-
-Json = dict[str, Any]
 
 
 def compare(before: StoredRun, after: StoredRun, registry: Registry) -> list[Json]:

@@ -113,7 +113,7 @@ class Execution:
             task.cancel()
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
 
-    # -- the line ------------------------------------------------------------------------------
+    # -- the queue -----------------------------------------------------------------------------
 
     def add(self, job: Job, runs: Iterable[JobRun]) -> None:
         """Queue runs that are already stored."""

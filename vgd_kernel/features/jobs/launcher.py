@@ -61,13 +61,13 @@ class RunLauncher:
         """Return a fresh folder for a run, as a path below the server's folder."""
         return new_folder(self._checks.root / job.target).relative_to(self._checks.root).as_posix()
 
-    def values(self, job: Job, given: Mapping[str, Any]) -> dict[str, Any]:
+    def values(self, job: Job, arguments: Mapping[str, Any]) -> dict[str, Any]:
         """Convert values to the types of the parameters that a run will have."""
         with contextlib.ExitStack() as stack:
             source = None
             with contextlib.suppress(TargetError):  # the run reports it
                 source = stack.enter_context(self._approved_copy(job))
-            return self._checks.values(job, given, source)
+            return self._checks.values(job, arguments, source)
 
     @contextlib.contextmanager
     def _approved_copy(self, job: Job) -> Iterator[Path | None]:

@@ -151,7 +151,7 @@ class Alerts:
             for subscriber in tuple(self._subscribers):
                 subscriber(self._describe(alert))
 
-    # -- for people ------------------------------------------------------------------------------
+    # -- for users -------------------------------------------------------------------------------
 
     def overview(self, since_s: float = 0.0) -> Json:
         """Return current alerts, those resolved since a time, silences and problems."""
@@ -218,7 +218,7 @@ class Alerts:
     def _describe(self, alert: Alert) -> Json:
         return alert.to_json(silenced=self._state.is_silenced(alert))
 
-    # -- letters and the store -------------------------------------------------------------------
+    # -- notifications and the store -------------------------------------------------------------
 
     def _post(self, receiver: str, body: Json) -> None:
         self._is_stored = False

@@ -132,7 +132,7 @@ async def carry_out(
     folder: Path,
     environment: Mapping[str, str],
     progress: OnProgress,
-    going: ActiveRun,
+    active: ActiveRun,
 ) -> dict[str, Any]:
     """Run a task in a process and return the results. Cancellation stops the process first.
 
@@ -143,7 +143,7 @@ async def carry_out(
         folder: The run's folder, which gets the log.
         environment: Variables for this run only.
         progress: Called on the loop.
-        going: Gets the process id, so that the run can be measured and killed.
+        active: Gets the process id, so that the run can be measured and killed.
 
     Raises:
         TargetError: The run failed, or its process exited unexpectedly.
@@ -154,7 +154,7 @@ async def carry_out(
     assert process.stdin is not None
     assert process.stdout is not None
     answer: dict[str, Any] | None = None
-    going.pid = process.pid
+    active.pid = process.pid
     try:
         own = {**environment, FOLDER_VARIABLE: str(folder)}
         process.stdin.write(json.dumps({**task, "environment": own}).encode() + b"\n")
@@ -164,17 +164,17 @@ async def carry_out(
                 progress(Progress(**report))
             else:
                 answer = report
-                going.answered()
+                active.answered()
         await process.wait()
     finally:
         await despite_cancellation(_stop(process, log))
-    if answer is None and going.reason:
-        raise TargetError(going.reason)
+    if answer is None and active.reason:
+        raise TargetError(active.reason)
     if answer is None:
-        last_output = await asyncio.to_thread(last_line, folder)
+        tail = await asyncio.to_thread(last_line, folder)
         raise TargetError(
             f"The run of {target.name} ended unexpectedly with exit code {process.returncode}. "
-            f"Last output: {last_output or 'nothing'!r}. Code -9 usually means that the machine ran out "
+            f"Last output: {tail or 'nothing'!r}. Code -9 usually means that the machine ran out "
             f"of memory. See the run's {LOG}."
         )
     if "error" in answer:

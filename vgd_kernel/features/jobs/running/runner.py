@@ -162,7 +162,7 @@ class Runner:
             folder=prepared.folder,
             environment=prepared.environment,
             progress=progress,
-            going=active,
+            active=active,
         )
 
     def expect(self, targets: Sequence[Path]) -> None:

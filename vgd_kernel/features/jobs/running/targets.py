@@ -50,7 +50,7 @@ def read_parameters(target: Path) -> dict[str, Parameter] | None:
     return flow_parameters(read_flow(target).entries())
 
 
-def typed_values(target: Path, given: Mapping[str, Any]) -> dict[str, Any]:
+def typed_values(target: Path, arguments: Mapping[str, Any]) -> dict[str, Any]:
     """Return given values in the types that the parameters of a notebook or a flow have.
 
     A notebook gets values of other names, too, as with papermill: see `undeclared`.
@@ -61,17 +61,17 @@ def typed_values(target: Path, given: Mapping[str, Any]) -> dict[str, Any]:
     """
     known, kind = read_parameters(target), kind_of(target)
     if known is None:
-        return dict(given)
-    for name, value in given.items() if kind == "flow" else ():
+        return dict(arguments)
+    for name, value in arguments.items() if kind == "flow" else ():
         if foreign_references(name, value):  # starting a run must not allow choosing secrets
             raise ParameterError(
                 f"The parameter {name!r} refers to a stored secret. Pass the value directly.",
                 name=name,
             )
-    return in_types(known, given, of=f"the {kind} {target.name}", more=kind == "notebook")
+    return in_types(known, arguments, of=f"the {kind} {target.name}", more=kind == "notebook")
 
 
-def undeclared(target: Path, given: Iterable[str]) -> list[str]:
+def undeclared(target: Path, arguments: Iterable[str]) -> list[str]:
     """Return a warning for each name that a notebook does not declare: it may be misspelt.
 
     Raises:
@@ -86,6 +86,6 @@ def undeclared(target: Path, given: Iterable[str]) -> list[str]:
             f"{target.name} has no parameter {name!r} in its cell tagged 'parameters' (declared: "
             f"{names}). The value is passed anyway. Check the name for typos."
         )
-        for name in given
+        for name in arguments
         if name not in known
     ]
