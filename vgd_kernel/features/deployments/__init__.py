@@ -46,7 +46,7 @@ from vgd_kernel.feature import Feature
 FEATURE = Feature(
     requires=("agents", "ai", "audit", "edge", "environments", "serving"),
     exports=(
-        "control.catalogue",
+        "control.catalog",
         "control.embedded",
         "control.machine",
         "control.machine_events",

@@ -17,7 +17,7 @@ from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.bundle_manager import BundleManager
 from vgd_kernel.features.deployments.condition import condition_of
 from vgd_kernel.features.deployments.control.autoscaling_loop import autoscale
-from vgd_kernel.features.deployments.control.catalogue import Catalog, check_placement
+from vgd_kernel.features.deployments.control.catalog import Catalog, check_placement
 from vgd_kernel.features.deployments.control.cluster import Cluster, DaskCluster
 from vgd_kernel.features.deployments.control.controller import GROUP_SHOW_S, Controller
 from vgd_kernel.features.deployments.control.journals import Journal, Journals

@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.features.deployments.control.catalogue import check_placement
+from vgd_kernel.features.deployments.control.catalog import check_placement
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.partitions import cut
 from vgd_kernel.model.placement import Placement

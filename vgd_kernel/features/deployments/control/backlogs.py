@@ -19,7 +19,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from vgd_kernel.features.deployments.control.catalogue import Catalog
+from vgd_kernel.features.deployments.control.catalog import Catalog
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import receivers_of

@@ -19,7 +19,7 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.features.deployments.activity import ActivityReader
 from vgd_kernel.features.deployments.bundle_manager import BundleManager
 from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
-from vgd_kernel.features.deployments.control.catalogue import Catalog, DeploymentSpec
+from vgd_kernel.features.deployments.control.catalog import Catalog, DeploymentSpec
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.leadership import Leadership
 from vgd_kernel.features.deployments.control.legacy_faults import watch_legacy, with_faults

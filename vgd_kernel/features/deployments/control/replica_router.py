@@ -10,7 +10,7 @@ from collections.abc import Collection, Container, Mapping, Sequence
 from itertools import zip_longest
 from typing import Any
 
-from vgd_kernel.features.deployments.control.catalogue import Catalog
+from vgd_kernel.features.deployments.control.catalog import Catalog
 from vgd_kernel.features.deployments.control.controller import Controller
 from vgd_kernel.features.deployments.control.serializers import describe_deployment
 from vgd_kernel.features.deployments.errors import DeploymentStateError

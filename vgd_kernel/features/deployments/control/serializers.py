@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from vgd_kernel.features.deployments.condition import condition_of
-from vgd_kernel.features.deployments.control.catalogue import DeploymentSpec
+from vgd_kernel.features.deployments.control.catalog import DeploymentSpec
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.group_status import device_state, group_status, listed, members

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
-from vgd_kernel.features.deployments.control.catalogue import Catalog
+from vgd_kernel.features.deployments.control.catalog import Catalog
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import wiring_of, without_peers
 from vgd_kernel.features.deployments.link import Link

@@ -41,7 +41,7 @@ from vgd_kernel.system.http import origin_of
 from vgd_kernel.system.tasks import TaskSet, every
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.deployments.control.catalogue import Catalog
+    from vgd_kernel.features.deployments.control.catalog import Catalog
     from vgd_kernel.features.deployments.control.controller import Controller
     from vgd_kernel.features.deployments.link import Link
     from vgd_kernel.features.deployments.store.deployments import Revision

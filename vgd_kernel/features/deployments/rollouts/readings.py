@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.canary import is_shift
-from vgd_kernel.features.deployments.control.catalogue import DeploymentSpec
+from vgd_kernel.features.deployments.control.catalog import DeploymentSpec
 from vgd_kernel.features.deployments.replicas import Copy, is_canary
 from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal

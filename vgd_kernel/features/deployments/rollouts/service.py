@@ -17,7 +17,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.canary import canary_partition
-from vgd_kernel.features.deployments.control.catalogue import Catalog
+from vgd_kernel.features.deployments.control.catalog import Catalog
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.machine_events import Restart
 from vgd_kernel.features.deployments.device_values import DeviceValues

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from vgd_kernel.features.deployments.control.catalogue import check_placement
+from vgd_kernel.features.deployments.control.catalog import check_placement
 from vgd_kernel.features.deployments.planner import missing_modules
 from vgd_kernel.features.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
 from vgd_kernel.features.kubernetes.operator import identities, manifests, migration, steering
