@@ -11,8 +11,7 @@ from servers import VGD, Served
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.libraries import import_failure
-from vgd_kernel.model.node_packages import NodePackages
-from vgd_kernel.model.registry import Registry, builtin_packages
+from vgd_kernel.model.registry import NodePackages, Registry, builtin_packages
 
 FAULTS = """
 import sys

@@ -7,8 +7,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.model.cases import ALWAYS_IGNORED, Expected
-from vgd_kernel.model.comparison import MAX_VALUE_CHARS, compare, differences, shown
+from vgd_kernel.model.cases import (
+    ALWAYS_IGNORED,
+    MAX_VALUE_CHARS,
+    Expected,
+    compare,
+    differences,
+    shown,
+)
 
 
 def expect(*messages, mode="subset"):

@@ -11,8 +11,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.model.copies import clones, copier
-from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED
+from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED, clones, copier
 
 _SCALARS = st.one_of(st.none(), st.booleans(), st.integers(), st.text(), st.binary())
 _VALUES = st.recursive(

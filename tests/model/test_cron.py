@@ -10,8 +10,7 @@ from cronsim import CronSim, CronSimError
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.cron import read_cron
-from vgd_kernel.model.cron_times import next_time
+from vgd_kernel.model.cron import next_time, read_cron
 from vgd_kernel.model.errors import ExpressionError
 
 BERLIN = ZoneInfo("Europe/Berlin")

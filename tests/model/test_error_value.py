@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from vgd_kernel.model.error_value import ErrorValue
+from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.message import clone
 
 

@@ -9,9 +9,9 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel import node as vgd_node
-from vgd_kernel.model import annotations, function_node, installed
-from vgd_kernel.model.node_packages import node_classes
+from vgd_kernel.model import function_node, installed, signatures
 from vgd_kernel.model.palette import describe
+from vgd_kernel.model.registry import node_classes
 from vgd_kernel.testing import run_node
 
 
@@ -77,7 +77,7 @@ def test_annotations_are_the_types_of_the_ports():
     assert problem.expected == "number or null or boolean"
 
 
-@pytest.mark.parametrize("module", [annotations])
+@pytest.mark.parametrize("module", [signatures])
 def test_the_examples_of_the_module_hold(module):
     assert doctest.testmod(module).failed == 0
 

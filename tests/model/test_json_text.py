@@ -8,8 +8,8 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.model.js import json_text, values
-from vgd_kernel.model.js.json_text import MAX_LEVELS, quick_json
+from vgd_kernel.model.js import values
+from vgd_kernel.model.js.values import MAX_LEVELS, quick_json
 
 LEAVES = st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.binary()
 VALUES = st.recursive(
@@ -74,4 +74,4 @@ def test_what_may_be_written_otherwise_is_left_to_who_knows(value: Any) -> None:
 
 
 def test_the_examples_of_the_module_hold() -> None:
-    assert doctest.testmod(json_text).failed == 0
+    assert doctest.testmod(values).failed == 0

@@ -20,8 +20,8 @@ from vgd_kernel.model import (
     typed_field,
 )
 from vgd_kernel.model.errors import NodeConfigError, PlatformError
-from vgd_kernel.model.node_packages import node_classes
 from vgd_kernel.model.palette import describe, palette
+from vgd_kernel.model.registry import node_classes
 
 
 class Sample(Node):

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from vgd_kernel.model import UNDEFINED, clone_value, paths
 from vgd_kernel.model.errors import ExpressionError, ThrownError
-from vgd_kernel.model.path_parser import Reference
+from vgd_kernel.model.paths import Reference
 
 GOOD: list[tuple[str, tuple[Any, ...]]] = [
     ("a", ("a",)),

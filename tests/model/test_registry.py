@@ -5,7 +5,7 @@ import pytest
 from vgd_kernel.model import Node, NodeSpec, Registry, installed
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.graph import unknown_type
-from vgd_kernel.model.node_packages import NodePackages
+from vgd_kernel.model.registry import NodePackages
 
 NODE = """
 from typing import ClassVar

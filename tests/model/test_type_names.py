@@ -28,9 +28,8 @@ from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.confinement_rules import refused_nodes
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
-from vgd_kernel.model.node_packages import NodePackages
 from vgd_kernel.model.palette import palette
-from vgd_kernel.model.registry import builtin_packages, has_type
+from vgd_kernel.model.registry import NodePackages, builtin_packages, has_type
 from vgd_kernel.services.cluster.card import CAPABILITIES, WorkerCard
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.starters import starters

@@ -14,8 +14,8 @@ import plotly.express as px
 import pyarrow as pa
 import pytest
 
-from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.secrecy import conceal
 from vgd_kernel.services import lossless
 

@@ -75,7 +75,7 @@ from vgd_kernel.model.limits import QueueLimit, QueuePolicy
 from vgd_kernel.model.message import GIVEN_KEY, Message
 from vgd_kernel.model.python_environment import Installation
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.tracing import Tracing
+from vgd_kernel.model.trace_context import Tracing
 
 _POLL_S = 0.02
 

@@ -15,16 +15,17 @@ from vgd_kernel.model.node import (
     NodeSpec,
     OutputsFrom,
     Receive,
+    RunIn,
     code_field,
     config_field,
     hidden_field,
     nodes_field,
+    run_in_field,
     text_field,
     typed_field,
 )
 from vgd_kernel.model.port_types import ByField
 from vgd_kernel.model.registry import Registry, installed
-from vgd_kernel.model.run_in import RunIn, run_in_field
 
 __all__ = (
     "UNDEFINED",

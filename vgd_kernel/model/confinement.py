@@ -15,7 +15,7 @@ from typing import Any, Literal, Protocol, get_args, runtime_checkable
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.node import Receive, config_field
-from vgd_kernel.model.run_variables import DUE_TIME_VARIABLE
+from vgd_kernel.model.services import DUE_TIME_VARIABLE
 from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type
 
 SANDBOX_TYPE = "sandbox"

@@ -12,28 +12,15 @@ Node-RED either one. They also handle daylight saving time differently; see `nex
 from __future__ import annotations
 
 import math
+import re
 from bisect import bisect_left
 from calendar import monthrange
 from collections.abc import Callable
-from dataclasses import dataclass
-from datetime import datetime, timedelta
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta, tzinfo
 from functools import lru_cache, partial
 from typing import TypeVar
 
-from vgd_kernel.model.cron_fields import (
-    DAY,
-    HOUR,
-    MINUTE,
-    MONTH,
-    SECOND,
-    WEEKDAY,
-    WEEKDAY_OF_NODE_RED,
-    YEAR,
-    CronField,
-    Days,
-    read_days,
-    read_numbers,
-)
 from vgd_kernel.model.errors import ExpressionError
 
 Value = TypeVar("Value")
@@ -46,6 +33,160 @@ ALIASES = {
 
 MAX_YEARS = 50
 """How far ahead to search. February 29 falls on a given weekday every 28 years."""
+
+
+_MONTHS = ("JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC")
+_WEEKDAYS = ("SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT")
+_ITEM = re.compile(r"(?:(\*)|(\w+)(?:-(\w+))?)(?:/(\d+))?")
+_NTH = re.compile(r"(.+)#([1-5])")
+
+
+@dataclass(frozen=True, slots=True)
+class CronField:
+    """The allowed values of one field of a cron expression.
+
+    Attributes:
+        name: Its name in error messages.
+        first: The lowest value.
+        last: The highest value.
+        example: The expected values, for error messages.
+        names: The names of its values, in uppercase.
+        turns: Whether a range may wrap around from the last value to the first.
+        ends_with_7: Whether a range may end with 7 for Sunday, so that 0-7 is every day. In
+            Node-RED's library, 0-7 is only Sunday.
+    """
+
+    name: str
+    first: int
+    last: int
+    example: str
+    names: tuple[str, ...] = ()
+    turns: bool = True
+    ends_with_7: bool = False
+
+    def values(self, item: str) -> list[int]:
+        """Return the values of an item without suffixes, in its order; raise ValueError."""
+        match = _ITEM.fullmatch(item)
+        if match is None:
+            raise ValueError(item)
+        star, begin, end, step = match.groups()
+        if star:
+            values = list(range(self.first, self.last + 1))
+        else:
+            first = self._value(begin)
+            last = first if end is None else self._value(end)
+            if end is None and step is not None:
+                last = self.last + self.ends_with_7
+            values = self._range(first, last)
+        return values[:: int(step or 1)]  # a step of 0 is a ValueError, too
+
+    def _range(self, first: int, last: int) -> list[int]:
+        if self.ends_with_7 and last == 7 != first:
+            return [value % 7 for value in range(first, 8)]
+        if self.names is _WEEKDAYS:
+            first, last = first % 7, last % 7
+        if first <= last:
+            return list(range(first, last + 1))
+        if not self.turns:
+            raise ValueError("the range ends before it starts")
+        return [*range(first, self.last + 1), *range(self.first, last + 1)]
+
+    def _value(self, text: str) -> int:
+        if text in self.names:
+            return self.names.index(text) + self.first
+        value = int(text) if text.isascii() and text.isdecimal() else -1
+        if not self.first <= value <= self.last + (self.names is _WEEKDAYS):
+            raise ValueError(text)
+        return value
+
+
+SECOND = CronField("second", 0, 59, "0 to 59")
+MINUTE = CronField("minute", 0, 59, "0 to 59, such as 30 or */15")
+HOUR = CronField("hour", 0, 23, "0 to 23, such as 6 or 8-18")
+DAY = CronField("day of the month", 1, 31, "1 to 31, L, or a day with W, such as 15W", turns=False)
+MONTH = CronField("month", 1, 12, "1 to 12, or JAN to DEC", _MONTHS)
+WEEKDAY = CronField(
+    "weekday", 0, 6, "0 to 7, or SUN to SAT, such as MON-FRI or FRI#2", _WEEKDAYS, ends_with_7=True
+)
+WEEKDAY_OF_NODE_RED = replace(WEEKDAY, ends_with_7=False)
+YEAR = CronField("year", 1970, 2199, "1970 to 2199", turns=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Days:
+    """The days of a month that a day field matches.
+
+    Attributes:
+        days: Days by number.
+        nearest: Days whose nearest weekday (Monday to Friday) matches.
+        weekdays: Days of the week, where 0 is Sunday.
+        nth: Pairs of a weekday and its occurrence in the month.
+        last: Weekdays whose last occurrence in the month matches.
+        last_day: The last day of the month matches.
+        last_weekday: The last day from Monday to Friday matches.
+    """
+
+    days: frozenset[int] = frozenset()
+    nearest: frozenset[int] = frozenset()
+    weekdays: frozenset[int] = frozenset()
+    nth: frozenset[tuple[int, int]] = frozenset()
+    last: frozenset[int] = frozenset()
+    last_day: bool = False
+    last_weekday: bool = False
+
+    def of(self, year: int, month: int) -> set[int]:
+        """Return the matching days of a month."""
+        before, length = monthrange(year, month)  # weekday of the first, Monday is 0
+        days = {day for day in self.days if day <= length}
+        days |= {_nearest(min(day, length), before, length) for day in self.nearest}
+        if self.last_day:
+            days.add(length)
+        if self.last_weekday:
+            days.add(_nearest(length, before, length))
+        for day in range(1, length + 1) if self.weekdays or self.nth or self.last else ():
+            weekday = (before + day) % 7
+            if (
+                weekday in self.weekdays
+                or (weekday, (day + 6) // 7) in self.nth
+                or (weekday in self.last and day + 7 > length)
+            ):
+                days.add(day)
+        return days
+
+
+def _nearest(day: int, before: int, length: int) -> int:
+    """Return the weekday (Monday to Friday) of the same month that is nearest to a day."""
+    weekday = (before + day) % 7
+    moved = day + {0: 1, 6: -1}.get(weekday, 0)
+    return moved + (3 if moved < 1 else -3 if moved > length else 0)
+
+
+def read_numbers(field: CronField, text: str) -> set[int]:
+    """Return the values of a field, or raise ValueError."""
+    return {value for item in text.split(",") for value in field.values(item)}
+
+
+def read_days(field: CronField, items: list[str]) -> Days:
+    """Return the days that the items of a day field match, or raise ValueError."""
+    plain, nearest, last = set[int](), set[int](), set[int]()
+    nth = set[tuple[int, int]]()
+    names = set[str]()
+    for item in items:
+        if field is DAY and item in ("L", "LW"):
+            names.add(item)
+        elif field is DAY and item.endswith("W"):
+            nearest.update(field.values(item[:-1]))
+        elif field is not DAY and item.endswith("L"):
+            last.update(field.values(item[:-1]))
+        elif field is not DAY and (match := _NTH.fullmatch(item)):
+            nth.update((weekday, int(match[2])) for weekday in field.values(match[1]))
+        else:
+            plain.update(field.values(item))
+    return Days(
+        days=frozenset(plain if field is DAY else ()), nearest=frozenset(nearest),
+        weekdays=frozenset(plain if field is not DAY else ()), nth=frozenset(nth),
+        last=frozenset(last), last_day="L" in names, last_weekday="LW" in names,
+    )  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)
@@ -203,3 +344,88 @@ def _error(text: str, seen: str, expected: str) -> ExpressionError:
     return ExpressionError(
         f"Invalid cron expression {text!r}: {seen}; expected {expected}. Correct the expression."
     )
+
+
+def next_time(cron: Cron, after: float, zone: tzinfo | None = None) -> float | None:
+    """Return the next matching epoch time in a zone, or None if there is none in 50 years.
+
+    On a day with a DST change, crontab runs a fixed hour and minute once, at the next time that
+    exists, and stars follow elapsed time. Node-RED (cronosjs 1.7) runs once at the end of a skipped
+    hour, and ignores a repeated hour.
+
+    Args:
+        cron: The parsed expression.
+        after: Seconds since the epoch. The result is later.
+        zone: The time zone. Defaults to the local one.
+    """
+    here = datetime.fromtimestamp(after, zone)
+    if cron.follows:
+        return _following(cron, after, zone)
+    local: datetime | None = here.replace(tzinfo=None, fold=0)
+    if cron.node_red and here.fold:
+        local = here.replace(tzinfo=None, fold=0, minute=59, second=59)
+    while local is not None and (local := cron.next_local(local)) is not None:
+        moment = _first_moment(local, zone, whole_hour=cron.node_red)
+        if moment > after:  # in a repeated hour, only the first occurrence counts
+            return moment
+    return None
+
+
+def _first_moment(local: datetime, zone: tzinfo | None, *, whole_hour: bool) -> float:
+    """Return the first occurrence of a local time, or of the next one that exists."""
+    if whole_hour and not _exists(local, zone):
+        local = local.replace(minute=0, second=0)
+    while not _exists(local, zone):
+        local += timedelta(minutes=1)
+    return local.replace(tzinfo=zone).timestamp()
+
+
+def _exists(local: datetime, zone: tzinfo | None) -> bool:
+    moment = local.replace(tzinfo=zone).timestamp()
+    return datetime.fromtimestamp(moment, zone).replace(tzinfo=None, fold=0) == local
+
+
+def _following(cron: Cron, after: float, zone: tzinfo | None) -> float | None:
+    """Return the next matching time, including those in a repeated hour."""
+    while True:
+        ahead = _offset(after, zone)
+        local = datetime.fromtimestamp(after, zone).replace(tzinfo=None)
+        candidate = cron.next_local(local)
+        if candidate is None:
+            return None
+        moment = after + (candidate - local).total_seconds()
+        change = _change(after, moment, zone)
+        if change is None:
+            return moment
+        # The clock shows other times after the change, so search again from just before it.
+        first = datetime.fromtimestamp(change, zone).replace(tzinfo=None, fold=0)
+        assert _offset(change, zone) != ahead
+        if cron.next_local(first - timedelta(seconds=1)) == first:
+            return float(change)
+        after = float(change)
+
+
+def _offset(moment: float, zone: tzinfo | None) -> timedelta | None:
+    return datetime.fromtimestamp(moment, zone).astimezone(zone).utcoffset()
+
+
+def _change(begin: float, end: float, zone: tzinfo | None) -> int | None:
+    """Return the first second with a different UTC offset, or None if it does not change."""
+    ahead = _offset(begin, zone)
+    day = 86_400.0
+    low = begin
+    while low < end:
+        high = min(end, low + day)
+        if _offset(high, zone) != ahead:
+            break
+        low = high
+    else:
+        return None
+    first, last = int(low), int(high) + 1
+    while last - first > 1:
+        middle = (first + last) // 2
+        if _offset(middle, zone) == ahead:
+            first = middle
+        else:
+            last = middle
+    return last

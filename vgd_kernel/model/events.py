@@ -11,10 +11,11 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.js.values import to_text
+from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.node_names import display_name
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import Numbers, to_jsonable
-from vgd_kernel.model.status_texts import shown_status
 from vgd_kernel.model.trace_context import TRACE_KEY, TraceContext
 
 StatusFill = Literal["", "red", "green", "yellow", "blue", "grey"]
@@ -230,3 +231,46 @@ def to_records(event: Event, *, numbers: Numbers = "null") -> list[dict[str, Any
         name = display_name(event.node, event.name, "debug")
         lost = LogRecord("error", event.node, str(error), msgid, event.time_s, name=name)
         return [event.to_json(numbers=numbers), lost.to_json()]
+
+
+_WORDS = {
+    "common.notification.errors.no-response": "no response from server",
+    "common.status.connected": "connected",
+    "common.status.connecting": "connecting",
+    "common.status.disconnected": "disconnected",
+    "common.status.error": "error",
+    "common.status.not-connected": "not connected",
+    "common.status.ok": "OK",
+    "httpin.errors.invalid-transport": "non-http transport requested",
+    "httpin.status.requesting": "requesting",
+    "tcpin.errors.connect-timeout": "connect timeout",
+}
+
+
+def shown_status(text: str) -> str:
+    """Return a status text for display, with secrets redacted.
+
+    Node-RED's nodes set keys of its message catalog as their status. Status nodes get the key, so
+    that flows can compare it, and users see the translation.
+
+    >>> shown_status("node-red:common.status.connected"), shown_status("3 of 4")
+    ('connected', '3 of 4')
+    """
+    return _WORDS.get(text.removeprefix("node-red:"), redact(text))
+
+
+def status_arguments(status: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments of ``ctx.status`` for a status object from a flow.
+
+    Other keys and empty values are passed to status nodes unchanged. Undefined values are dropped.
+
+    >>> status_arguments({"fill": "red", "text": 5, "level": 2, "shape": UNDEFINED})
+    {'fill': 'red', 'text': '5', 'details': {'level': 2}}
+    """
+    status = {key: item for key, item in status.items() if item is not UNDEFINED}
+    named = {
+        key: to_text(status[key])
+        for key in ("fill", "shape", "text")
+        if status.get(key) is not None and status[key] != ""
+    }
+    return {**named, "details": {key: item for key, item in status.items() if key not in named}}

@@ -11,16 +11,16 @@ from __future__ import annotations
 import copy
 import hashlib
 import json
+import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import ContextDecorator
 from dataclasses import dataclass
 from operator import itemgetter
 from typing import Any, Literal
 
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.canonical import canonical_entry
-from vgd_kernel.model.changing import document_lock
 from vgd_kernel.model.errors import FlowSyntaxError, UnknownNodeError
-from vgd_kernel.model.foreign import foreign_format
 
 Entry = dict[str, Any]
 """One object of the flow file."""
@@ -133,6 +133,28 @@ def _are_plain(data: list[Any]) -> bool:
 def _json_name(value: Any) -> str:
     names = {dict: "object", list: "array", str: "string", bool: "boolean", type(None): "null"}
     return names.get(type(value), "number")
+
+
+class DocumentLock(ContextDecorator):
+    """A reentrant lock for changes to flow documents. Use it with ``with`` or as a decorator.
+
+    JupyterLab handles canvas edits in a separate thread (a kernel subshell, see Jupyter Enhancement
+    Proposal 91), while a cell may be building the same flow.
+    """
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()
+
+    def __enter__(self) -> None:
+        self._lock.acquire()
+
+    def __exit__(self, *error: object) -> None:
+        self._lock.release()
+
+
+document_lock = DocumentLock()
+"""Held while a document changes and its observers run, so they must not wait for a thread. All
+documents share it, because changes are short and a document with a lock cannot be pickled."""
 
 
 class FlowDocument:
@@ -376,3 +398,30 @@ def strings_in(value: Any) -> Iterator[str]:
     elif isinstance(value, (dict, list, tuple)):
         for item in value.values() if isinstance(value, dict) else value:
             yield from strings_in(item)
+
+
+_REBUILD = "Its nodes cannot run here. Rebuild it with nodes from the palette."
+
+_FORMATS = (
+    ("an n8n workflow", {"nodes", "connections"}, _REBUILD),
+    ("a Flowise flow", {"nodes", "edges"}, _REBUILD),
+    ("an Elyra pipeline", {"doc_type", "pipelines"}, _REBUILD),
+    (
+        "a Jupyter notebook",
+        {"cells", "nbformat"},
+        "`vgd import NOTEBOOK` turns its cells into a flow.",
+    ),
+)
+
+
+def foreign_format(data: Any) -> tuple[str, str] | None:
+    """Recognize another tool's export by its keys. Return its name and advice, or None.
+
+    The TypeScript counterpart, ``labextension/src/model/foreign.ts``, shares its test cases.
+    """
+    if not isinstance(data, dict):
+        return None
+    inner = data.get("data")
+    if isinstance(inner, dict) and {"nodes", "edges"} <= inner.keys():
+        return "a Langflow flow", _REBUILD
+    return next(((name, todo) for name, keys, todo in _FORMATS if keys <= data.keys()), None)

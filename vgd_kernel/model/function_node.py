@@ -35,15 +35,13 @@ from typing import Any, ClassVar, Literal, Self, get_args, get_origin, overload
 
 from pydantic import ConfigDict, Field, create_model
 
-from vgd_kernel.model.annotations import annotated_types, sent_types
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.node import Node, NodeSpec, Receive, hidden_field
+from vgd_kernel.model.node import Node, NodeSpec, Receive, RunIn, hidden_field, run_in_field
 from vgd_kernel.model.python_results import emit_result
-from vgd_kernel.model.run_in import RunIn, run_in_field
 from vgd_kernel.model.services import HeavyWork
-from vgd_kernel.model.signatures import annotations_of, read_signature
+from vgd_kernel.model.signatures import annotated_types, annotations_of, read_signature, sent_types
 
 MESSAGE, CONTEXT = "msg", "ctx"
 """Names of parameters that get the message and the node's context."""

@@ -25,26 +25,33 @@ them.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping
-from dataclasses import dataclass, field
+import re
+from collections.abc import Awaitable, Callable, Container, Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.config import JsonDict
 
-from vgd_kernel.model.config_problems import config_problems
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.errors import NodeConfigError
+from vgd_kernel.model.errors import (
+    ExpressionError,
+    NodeConfigError,
+    Problem,
+    Severity,
+    field_problem,
+    wanted,
+)
 from vgd_kernel.model.form import Browse, Form
 from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.labels import Label
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.port_types import Shape
-from vgd_kernel.model.run_in import RunIn
 
 if TYPE_CHECKING:
     from vgd_kernel.model.expand import Expanded
     from vgd_kernel.model.folders import Input
+
 
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
@@ -114,6 +121,29 @@ class OutputsFrom:
             return max(0, int(value if value is not None else 1))
         except (TypeError, ValueError):
             return 1
+
+
+RunIn = Literal["loop", "thread", "process", "dask"]
+"""Where a node's work runs: on the event loop, or through `services.HeavyWork`."""
+
+_LABELS: JsonDict = {
+    "loop": "Event loop",
+    "thread": "Thread",
+    "process": "Separate process",
+    "dask": "Dask cluster",
+}
+
+
+def run_in_field(default: RunIn = "loop") -> Any:
+    """Declare the field that selects where a node's work runs."""
+    return Field(
+        default=default,
+        title="Run in",
+        description=(
+            "Long-running tasks block the flow unless they run separately. Results stay in order."
+        ),
+        json_schema_extra={"x-vgd": {"labels": _LABELS}},
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -494,3 +524,40 @@ def nodes_field(default: Any, *, title: str, description: str = "", **kwargs: An
     return Field(
         default=default, title=title, description=description, json_schema_extra=extra, **kwargs
     )
+
+
+WARNING_TYPE = "doubt"
+"""The pydantic error type of warnings, which do not keep the node from running."""
+
+
+def config_problems(
+    type_name: str, fields: Container[str], raw: Mapping[str, Any], error: ValidationError
+) -> list[Problem]:
+    """Return a problem for each field of an entry that pydantic rejects."""
+    problems = []
+    for item in error.errors(include_url=False):
+        field = ".".join(str(part) for part in item["loc"]) or "config"
+        text = item["msg"].removeprefix("Value error, ")
+        severity: Severity = "warning" if item["type"] == WARNING_TYPE else "error"
+        named = re.match(r"(\w+): (.+)", text) if field == "config" else None
+        if named is not None and named[1] in fields:  # a check of the whole node
+            error_of = ExpressionError(named[2])
+            known = field_problem(str(raw.get("id", "")), type_name, named[1], error_of)
+            problems.append(replace(known, severity=severity))
+            continue
+        text = wanted(item)
+        before, marked, rest = text.partition("; expected ")
+        expected, _, action = rest.partition(". ") if marked else (before, "", "")
+        seen = f"Got {item.get('input')!r}"[:120]
+        problems.append(
+            Problem(
+                severity=severity,
+                node=str(raw.get("id", "")),
+                type=type_name,
+                field=field,
+                seen=f"{seen}: {before}" if marked else seen,
+                expected=expected,
+                action=action or "Change the field in the node's form or in the flow file.",
+            )
+        )
+    return problems

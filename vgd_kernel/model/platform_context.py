@@ -156,3 +156,38 @@ class PlatformContext(Context, Protocol):
 def platform(ctx: Context) -> PlatformContext:
     """Cast a context to `PlatformContext`."""
     return cast("PlatformContext", ctx)
+
+
+class StreamObserver(Protocol):
+    """Is notified when a node starts or finishes streaming its answer to one message.
+
+    Unlike ``ctx.follow``, it also gets the node and its input and output messages, from which a
+    chat derives sources, costs and test cases. It must not modify them.
+    """
+
+    def began(self, node: str, msg: Message) -> None:
+        """A node has started a stream (``ctx.pieces``) for this message."""
+
+    def ended(self, node: str, msg: Message) -> None:
+        """The node has the complete answer, and is about to send this message."""
+
+
+class ObserverContext(Protocol):
+    """The members of every engine context that stream observers use."""
+
+    def configs(self) -> Mapping[str, Node]:
+        """Return the config of each node that runs in this process, by id."""
+
+    def failure(self, node: str) -> str:
+        """Return why a node did not start; empty when it did."""
+
+    def offered(self, name: str) -> Mapping[str, Callable[..., Any]]:
+        """Return the handlers of a query (see ``ctx.offer``), by node ID."""
+
+    def observe_streams(self, msgid: str, observer: StreamObserver) -> Callable[[], None]:
+        """Set the only observer of a message. Returns a function that removes it."""
+
+
+def observer_context(ctx: Context) -> ObserverContext:
+    """Cast a context to `ObserverContext`."""
+    return cast("ObserverContext", ctx)

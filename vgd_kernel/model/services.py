@@ -15,8 +15,7 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.node import Node, Receive
-from vgd_kernel.model.run_in import RunIn
+from vgd_kernel.model.node import Node, Receive, RunIn
 
 ThingT = TypeVar("ThingT")
 ThingT_co = TypeVar("ThingT_co", covariant=True)
@@ -268,3 +267,13 @@ def limits_of(service: Callable[[type[FlowLimits]], FlowLimits]) -> FlowLimits:
         return service(FlowLimits)
     except (PlatformError, KeyError):
         return FlowLimits()
+
+
+DUE_TIME_VARIABLE = "VGD_DUE_TIME"
+"""The environment variable with a job run's due time, in ISO 8601 in the job's zone."""
+
+DUE_PARAMETER_VARIABLE = "VGD_DUE_PARAMETER"
+"""The environment variable that names the parameter for the due time, if any."""
+
+DATE_PLACEHOLDER = "{date}"
+"""In the name of a file that a node writes: the date of the due time, or today outside of jobs."""

@@ -20,14 +20,13 @@ import msgspec
 
 from vgd_kernel.model import paths
 from vgd_kernel.model.context import DEFAULT_STORE, Context
-from vgd_kernel.model.copies import copier
 from vgd_kernel.model.errors import ExpressionError, NodeConfigError, ThrownError, field_problem
 from vgd_kernel.model.js.json_errors import json_error
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.moments import MomentLibrary
 from vgd_kernel.model.js.regex import compile_regex
 from vgd_kernel.model.js.values import to_iso, to_number, to_text
-from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.message import UNDEFINED, Message, copier
 
 Evaluate = Callable[[Message], Any]
 """Returns the value for a message. May raise ExpressionError."""

@@ -17,9 +17,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.js.kinds import BigInt
+from vgd_kernel.model.js.kinds import BigInt, ErrorValue
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import MAX_DEPTH

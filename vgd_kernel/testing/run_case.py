@@ -11,8 +11,7 @@ from pathlib import Path
 from vgd_kernel.app import start_run
 from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.model.cases import Expected, FlowCase, cases_of, find_node
-from vgd_kernel.model.comparison import compare
+from vgd_kernel.model.cases import Expected, FlowCase, cases_of, compare, find_node
 from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
 from vgd_kernel.model.events import Event, LogRecord
 from vgd_kernel.model.flow import FlowDocument

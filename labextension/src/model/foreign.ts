@@ -1,4 +1,4 @@
-/** Exports of other tools, known by the keys of their objects; the twin is `model/foreign.py`. */
+/** Exports of other tools, known by the keys of their objects; the twin is `model/flow.py`. */
 
 import { isObject } from './entry.js';
 

@@ -1,6 +1,6 @@
 /**
  * Which nodes a message comes from and goes to, through links and subflows; the twin of
- * `vgd_kernel/model/checks/senders.py`. The ports of a subflow count as nodes (`SUBFLOW:out:0`): what
+ * `vgd_kernel/model/checks/types.py`. The ports of a subflow count as nodes (`SUBFLOW:out:0`): what
  * comes to its input comes from all its instances.
  */
 

@@ -6,8 +6,7 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.model.copies import clones
-from vgd_kernel.model.message import clone
+from vgd_kernel.model.message import clone, clones
 
 HOPS = 50
 

@@ -15,9 +15,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from waiting import until
 
-from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.kinds import BigInt, FunctionValue, ObjectValue
+from vgd_kernel.model.js.kinds import BigInt, ErrorValue, FunctionValue, ObjectValue
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.network import HttpRequest
 from vgd_kernel.services.nodejs.channel import join

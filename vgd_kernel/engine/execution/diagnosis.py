@@ -8,10 +8,10 @@ from typing import Any
 
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.reporting.readiness import is_source
+from vgd_kernel.model.code_paths import with_import_advice
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.guests import Guest
-from vgd_kernel.model.missing_imports import with_import_advice
 from vgd_kernel.model.wiring import wires_of
 
 IsEnd = Callable[[Mapping[str, Any]], bool]

@@ -38,7 +38,7 @@ from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.pieces import Pieces
 from vgd_kernel.model.placement import placement_of
-from vgd_kernel.model.witness import StreamObserver
+from vgd_kernel.model.platform_context import StreamObserver
 
 ServiceT = TypeVar("ServiceT")
 
@@ -402,7 +402,7 @@ class NodeContext(CooperationMixin):
         """Return the step runner for the graph that this node starts."""
         return GraphSteps(self._world, self.id)
 
-    # `vgd_kernel.model.witness.ObserverContext`
+    # `vgd_kernel.model.platform_context.ObserverContext`
 
     def configs(self) -> Mapping[str, Node]:
         """Return the config of each node that runs here."""

@@ -139,7 +139,7 @@ class SharedRunState:
 
 
 class CooperationMixin:
-    """Implements `vgd_kernel.model.cooperation.Cooperation` on top of a `SharedRunState`."""
+    """Implements `vgd_kernel.model.context.Cooperation` on top of a `SharedRunState`."""
 
     __slots__ = ()
 
@@ -238,7 +238,7 @@ class CooperationMixin:
 
 
 class ConcurrencyLimit:
-    """A semaphore that can be paused; implements `vgd_kernel.model.cooperation.Places`."""
+    """A semaphore that can be paused; implements `vgd_kernel.model.context.Places`."""
 
     def __init__(self, ctx: Context, size: int) -> None:
         self._ctx = ctx
@@ -282,7 +282,7 @@ class Parallel:
         at_once: int,
         in_order: bool,
     ) -> None:
-        """See `vgd_kernel.model.cooperation.Cooperation.parallel`."""
+        """See `vgd_kernel.model.context.Cooperation.parallel`."""
         self._ctx = platform(ctx)
         self._commons = commons
         self._work = work

@@ -37,6 +37,7 @@ from vgd_kernel.model.confinement import TRUSTED, Policy
 from vgd_kernel.model.confinement_rules import check_allowed
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
+from vgd_kernel.model.events import status_arguments
 from vgd_kernel.model.expand import STATUS_TYPE
 from vgd_kernel.model.inspection import inspect
 from vgd_kernel.model.libraries import need_libraries
@@ -44,7 +45,6 @@ from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.pipeline import Pipeline
 from vgd_kernel.model.python_environment import Installation, python_sources
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.status_texts import status_arguments
 
 MAX_UNSHARED = 2
 """With more wires than this, several receivers may share one clone."""

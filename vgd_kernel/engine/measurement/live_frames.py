@@ -20,10 +20,16 @@ from typing import Any
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.engine.run import Run
-from vgd_kernel.model.events import BreakpointHit, DebugMessage, Event, LogRecord, StatusChanged
+from vgd_kernel.model.events import (
+    BreakpointHit,
+    DebugMessage,
+    Event,
+    LogRecord,
+    StatusChanged,
+    shown_status,
+)
 from vgd_kernel.model.pieces import piece_of
 from vgd_kernel.model.preview import preview
-from vgd_kernel.model.status_texts import shown_status
 
 FRAMES_PER_SECOND = 20
 """Fast enough to look smooth, while limiting the browser's work."""

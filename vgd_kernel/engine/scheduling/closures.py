@@ -12,8 +12,7 @@ from collections.abc import Callable
 from types import CellType, FunctionType
 from typing import Any, cast
 
-from vgd_kernel.model.copies import clones
-from vgd_kernel.model.message import Message, clone
+from vgd_kernel.model.message import Message, clone, clones
 
 
 def with_cells(template: FunctionType, **cells: CellType) -> Callable[[Any], None]:

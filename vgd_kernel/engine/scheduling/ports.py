@@ -35,7 +35,7 @@ Sender = tuple[Any, ...]
 _DROP, _ONE_WIRE, _FORWARD = (drop,), (one_wire,), (forward,)
 
 MANY = 3
-"""From this many clones on, it is cheaper to traverse a message once (`model.copies`)."""
+"""From this many clones on, it is cheaper to traverse a message once (`model.message`)."""
 
 
 Outgoing = tuple[int, int, Message]

@@ -15,11 +15,15 @@ from typing import Any, Protocol
 
 from vgd_kernel.model import paths
 from vgd_kernel.model.context import DEFAULT_STORE
-from vgd_kernel.model.context_backend import ContextBackend, ScopeId
-from vgd_kernel.model.context_mirror import Mirror
+from vgd_kernel.model.context_backend import (
+    COMMIT_LIMIT_S,
+    REPLICATED,
+    ContextBackend,
+    Mirror,
+    ScopeId,
+)
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError, VgdError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.replicated import COMMIT_LIMIT_S, REPLICATED
 from vgd_kernel.model.typed import split_store
 
 _PARENT = "$parent."
@@ -196,7 +200,7 @@ class NamedStore:
             for key in gone:
                 self.on_set(scope, key)
 
-    # `vgd_kernel.model.context_mirror.MirroredStore`
+    # `vgd_kernel.model.context_backend.MirroredStore`
 
     @property
     def writes_through(self) -> bool:
@@ -392,7 +396,7 @@ class _Commit:
 
 
 class CommittedStore(NamedStore):
-    """The ``replicated`` store (`vgd_kernel.model.replicated`), which saves on every set.
+    """The ``replicated`` store (`vgd_kernel.model.context_backend`), which saves on every set.
 
     One save runs at a time. Values set in the meantime are batched into the next save, so commits
     add latency without limiting throughput.

@@ -7,7 +7,7 @@ which finds the worker. An offer serves any ``Toolbox`` (`vgd_kernel.model.tools
 
 - `router`, `calls`, `addresses`, `offers`: the interfaces that nodes see.
 - `routing`: the router. `routing.link` makes the attempts and applies the **timeout of an outgoing
-  call**; `routing.retries` and `vgd_kernel.model.breaker` decide whether there is another.
+  call**; `routing.retries` and `vgd_kernel.model.circuits` decide whether there is another.
 - `calling`: one client for each protocol.
 - `offering`: the servers. `offering.gate` checks tokens, origins and rates for all protocols, and
   `offering.calls` holds the open calls and their **timeout**.

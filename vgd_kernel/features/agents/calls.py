@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
 from vgd_kernel.features.agents.addresses import Address
-from vgd_kernel.model.breaker import BreakerPolicy
+from vgd_kernel.model.circuits import BreakerPolicy
 from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.secrecy import redact

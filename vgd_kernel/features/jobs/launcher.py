@@ -25,7 +25,7 @@ from vgd_kernel.features.jobs.running.written import WRITTEN
 from vgd_kernel.features.jobs.timetable import due_text
 from vgd_kernel.features.jobs.validation import JobValidator
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
+from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 
 MAX_LOG_BYTES = 1024 * 1024
 """Limit on the part of a log in one response."""

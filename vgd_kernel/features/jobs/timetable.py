@@ -15,8 +15,7 @@ from vgd_kernel.features.jobs.model import (
     OnceTrigger,
     TimeTrigger,
 )
-from vgd_kernel.model.cron import read_cron
-from vgd_kernel.model.cron_times import next_time
+from vgd_kernel.model.cron import next_time, read_cron
 from vgd_kernel.model.errors import ExpressionError, FlowError
 
 _YEAR_9999 = 253_370_764_800

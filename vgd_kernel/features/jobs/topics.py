@@ -29,8 +29,8 @@ from vgd_kernel.model.mqtt import (
     MqttMessage,
     MqttOptions,
     MqttSubscription,
+    matcher,
 )
-from vgd_kernel.model.mqtt_topics import matcher
 from vgd_kernel.model.tls import relax_x509_checks
 from vgd_kernel.services.store import Store
 

@@ -13,8 +13,7 @@ from typing import Any
 
 from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.trace_context import TraceContext
-from vgd_kernel.model.tracing import TRACE_VARIABLE, Span, Tracing
+from vgd_kernel.model.trace_context import TRACE_VARIABLE, Span, TraceContext, Tracing
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 
 MAX_QUEUED = 20_000

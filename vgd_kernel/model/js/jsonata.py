@@ -6,13 +6,15 @@ expression that names ``msg`` itself is given ``{"msg": message}``, as in Node-R
 
 from __future__ import annotations
 
+import ctypes
 import re
 from collections.abc import Callable, Mapping
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from functools import cache, lru_cache, partial
 from pathlib import PurePath
-from typing import Any
+from threading import get_native_id
+from typing import Any, Generic, TypeVar
 from uuid import UUID
 
 import msgspec
@@ -35,7 +37,6 @@ from vgd_kernel.model.js.moments import Moment, MomentLibrary
 from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.libraries import load_on_lasting_thread
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.own_thread import ThreadOwned
 from vgd_kernel.model.table_values import native_value
 
 TIMEOUT_MS = 5_000
@@ -460,3 +461,30 @@ def _is_tree(value: Any) -> bool:
         elif not isinstance(item, (str, int, float, type(None))):
             return False
     return True
+
+
+Held = TypeVar("Held")
+
+_ORPHANS: dict[int, list[object]] = {}
+"""Objects waiting to be freed, by native thread ID. A new thread would reuse ``ident``."""
+
+ctypes.pythonapi.Py_IncRef(ctypes.py_object(_ORPHANS))  # or the main thread would free it at exit
+
+
+class ThreadOwned(Generic[Held]):
+    """Holds an object that only the thread that created it may free.
+
+    The garbage collector can run in any thread. If another thread collects this wrapper, the object
+    stays alive until its own thread creates the next wrapper.
+    """
+
+    __slots__ = ("_thread", "held")
+
+    def __init__(self, held: Held) -> None:
+        self.held = held
+        self._thread = get_native_id()
+        _ORPHANS.pop(self._thread, None)
+
+    def __del__(self) -> None:
+        if get_native_id() != self._thread:
+            _ORPHANS.setdefault(self._thread, []).append(self.held)

@@ -12,17 +12,17 @@ import datetime
 import json
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from decimal import Decimal
+from itertools import chain
 from pathlib import PurePath
 from typing import Any, Literal
 from uuid import UUID
 
-from vgd_kernel.model.error_value import ErrorValue
+import msgspec
+
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.json_text import quick_json
-from vgd_kernel.model.js.kinds import BigInt, ObjectValue, SymbolValue
-from vgd_kernel.model.js.order import in_order
+from vgd_kernel.model.js.kinds import BigInt, ErrorValue, ObjectValue, SymbolValue
 from vgd_kernel.model.js.text import from_code_units
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.table_values import native_list, native_value
@@ -356,3 +356,72 @@ def ensured_text(value: Any) -> str:
     if isinstance(value, (bytes, bytearray)) or type_name(value) != "object":
         return to_text(value)
     return to_json_text(value)
+
+
+_LEAVES = frozenset({str, int, float, bool, type(None)})
+_TREES = _LEAVES | {dict, list}
+_TEXT = frozenset({str})
+_encode = msgspec.json.Encoder().encode
+_UNLIKE = re.compile(rb"\.0(?![0-9])|[0-9]e")
+"""Matches numbers that JavaScript formats differently, and strings that resemble them."""
+
+MAX_LEVELS = 100
+"""Deeper values take the slow path, which detects circular references."""
+
+
+def quick_json(value: Any) -> str | None:
+    """Return ``JSON.stringify(value)`` using msgspec, or None if the result might differ.
+
+    >>> quick_json({"a": [1.5, None, "x"]}), quick_json(1.0), quick_json({1: 2})
+    ('{"a":[1.5,null,"x"]}', None, None)
+    """
+    try:
+        text = _encode(value)
+    except (TypeError, ValueError, OverflowError, RecursionError, msgspec.MsgspecError):
+        return None
+    level = [value]
+    for _ in range(MAX_LEVELS):
+        kinds = set(map(type, level))
+        if not kinds <= _TREES or (float in kinds and _UNLIKE.search(text)):
+            return None
+        if kinds <= _LEAVES:
+            return text.decode()
+        dicts = [item for item in level if type(item) is dict] if dict in kinds else []
+        lists = [item for item in level if type(item) is list] if list in kinds else []
+        keys = set(chain.from_iterable(dicts))
+        if not _TEXT.issuperset(map(type, keys)) or has_indices(keys):
+            return None
+        level = [*chain.from_iterable(map(dict.values, dicts)), *chain.from_iterable(lists)]
+    return None
+
+
+_DIGITS = 10
+"""The maximum length of an array index, which is below 2**32."""
+
+
+def has_indices(keys: Iterable[str]) -> bool:
+    """Return whether any key of an object is an integer."""
+    return any(map(str.isdecimal, keys))
+
+
+def in_order(value: Mapping[Any, Any]) -> Mapping[Any, Any]:
+    """Return an object's enumerable properties in JavaScript's order; usually the same object.
+
+    Array indices come first in ascending order, then the other keys in insertion order (ECMAScript
+    2024, section 10.1.11).
+
+    >>> list(in_order({"b": 1, "10": 2, "2": 3, "02": 4}))
+    ['2', '10', 'b', '02']
+    """
+    if type(value) is ErrorValue:
+        value = value.listed()
+    indices = [key for key in value if type(key) is str and key.isdecimal() and _is_index(key)]
+    if not indices:
+        return value
+    others = value.keys() - set(indices)
+    keys = [*sorted(indices, key=int), *(key for key in value if key in others)]
+    return {key: value[key] for key in keys}
+
+
+def _is_index(key: str) -> bool:
+    return key == "0" or (key[0] != "0" and len(key) <= _DIGITS and key.isascii())

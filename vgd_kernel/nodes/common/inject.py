@@ -22,8 +22,8 @@ from vgd_kernel.model import (
     text_field,
     typed_field,
 )
+from vgd_kernel.model.cron import next_time as next_moment
 from vgd_kernel.model.cron import read_cron
-from vgd_kernel.model.cron_times import next_time as next_moment
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import (
     Item,

@@ -21,11 +21,11 @@ from vgd_kernel.model import (
     typed_field,
 )
 from vgd_kernel.model.context import Send
-from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import AnyChoice, Item, Text, check_input, checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.js.regex import compile_regex, replacer
 from vgd_kernel.model.js.values import is_number, to_number, to_text, type_name
 from vgd_kernel.model.typed import (

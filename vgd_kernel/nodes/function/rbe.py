@@ -21,8 +21,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import AnyChoice, PathText, Text, checked, has_environment
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.order import in_order
 from vgd_kernel.model.js.values import (
+    in_order,
     parse_float,
     strict_equal,
     to_number,

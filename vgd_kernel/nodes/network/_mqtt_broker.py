@@ -25,8 +25,8 @@ from vgd_kernel.model.mqtt import (
     MqttOptions,
     MqttSubscription,
     Version,
+    matcher,
 )
-from vgd_kernel.model.mqtt_topics import matcher
 from vgd_kernel.model.network import NetworkTimes
 from vgd_kernel.model.people import DURABLE_PREFIX
 from vgd_kernel.model.platform_context import platform

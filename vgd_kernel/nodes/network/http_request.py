@@ -25,11 +25,11 @@ from vgd_kernel.model import (
 from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.credentials import Credentials, NodeWithCredentials
-from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ExpressionError, FlowError, RequestError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.guard import Reach, hosts_named
+from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.js.values import to_number, to_text, truthy
 from vgd_kernel.model.network import (

@@ -9,8 +9,7 @@ from typing import Any
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError, ThrownError
-from vgd_kernel.model.js.order import in_order
-from vgd_kernel.model.js.values import to_text, truthy
+from vgd_kernel.model.js.values import in_order, to_text, truthy
 
 _FIRST = (
     ":A-Z_a-z\u00c0-\u00d6\u00d8-\u00f6\u00f8-\u02ff\u0370-\u037d\u037f-\u1fff\u200c\u200d"

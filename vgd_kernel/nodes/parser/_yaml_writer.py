@@ -10,10 +10,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.model.error_value import ErrorValue
-from vgd_kernel.model.js.kinds import ObjectValue
-from vgd_kernel.model.js.order import in_order
-from vgd_kernel.model.js.values import number_text, to_iso, to_text
+from vgd_kernel.model.js.kinds import ErrorValue, ObjectValue
+from vgd_kernel.model.js.values import in_order, number_text, to_iso, to_text
 from vgd_kernel.model.table_values import native_list, native_value
 
 _NO_TEXT = re.compile(

@@ -26,12 +26,12 @@ from vgd_kernel.model import (
     text_field,
     typed_field,
 )
-from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, PathText, Text, check_input, checked, field, number
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.jsonata_errors import JsonataError
+from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.js.values import is_number, to_json_text, to_number, to_text, type_name
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.services import limits_of

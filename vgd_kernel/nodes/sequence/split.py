@@ -23,9 +23,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import NumberText, PathText, Text, checked, has_environment
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.order import in_order
 from vgd_kernel.model.js.text import code_units, from_code_units
-from vgd_kernel.model.js.values import parse_float, type_name
+from vgd_kernel.model.js.values import in_order, parse_float, type_name
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.table_values import native_list

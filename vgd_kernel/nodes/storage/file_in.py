@@ -23,11 +23,11 @@ from vgd_kernel.model import (
     text_field,
     typed_field,
 )
-from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import Browse, hint
+from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.nodes.storage import _files
 from vgd_kernel.nodes.storage._files import ENCODING_HINT
 

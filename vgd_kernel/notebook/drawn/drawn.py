@@ -17,9 +17,8 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal
 
-from vgd_kernel.model.changing import document_lock
 from vgd_kernel.model.errors import FlowError, PlatformError, UnknownNodeError
-from vgd_kernel.model.flow import Change, Entry, FlowDocument
+from vgd_kernel.model.flow import Change, Entry, FlowDocument, document_lock
 from vgd_kernel.model.literal_secrets import literals_in, replace_literals
 from vgd_kernel.model.revisions.difference import MISSING
 from vgd_kernel.model.revisions.merging import Conflict

@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, field_validator, model_validator
 
-from vgd_kernel.model.replicated import REPLICATED
+from vgd_kernel.model.context_backend import REPLICATED
 from vgd_kernel.model.times import Seconds
 
 _NAME = re.compile(r"[A-Za-z0-9_]+\Z")
@@ -90,7 +90,7 @@ class ContextSettings(BaseModel):
         they are set to be, but for those that are set to be in memory.
 
         Args:
-            replicated: The flow has asked for that store (`vgd_kernel.model.replicated`).
+            replicated: The flow has asked for that store (`vgd_kernel.model.context_backend`).
         """
         names = dict.fromkeys((self.default_store or "default", *self.context_stores))
         stores = {

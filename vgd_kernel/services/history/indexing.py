@@ -27,10 +27,9 @@ from vgd_kernel.engine.node_recorder import (
     shortened,
 )
 from vgd_kernel.model.deferred import Deferred
-from vgd_kernel.model.events import StatusChanged
+from vgd_kernel.model.events import StatusChanged, shown_status
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import to_jsonable, to_line
-from vgd_kernel.model.status_texts import shown_status
 from vgd_kernel.services.history.bad_rows import quoted_rows, with_rows
 from vgd_kernel.services.history.graph import Graph
 from vgd_kernel.services.history.values import digest_of, encode, pack

@@ -8,8 +8,7 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
-from vgd_kernel.model.network import Body
-from vgd_kernel.model.streamed_body import StreamedBody
+from vgd_kernel.model.network import Body, StreamedBody
 
 Send = Callable[[dict[str, Any]], Awaitable[None]]
 Receive = Callable[[], Awaitable[dict[str, Any]]]

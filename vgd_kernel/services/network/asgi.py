@@ -18,8 +18,8 @@ from vgd_kernel.model.network import (
     HttpResponse,
     HttpRoute,
     MessageSocket,
+    StreamedBody,
 )
-from vgd_kernel.model.streamed_body import StreamedBody
 from vgd_kernel.services.network.answers import Answer, Receive, Send, send_answer, until_gone
 from vgd_kernel.services.network.asgi_socket import AsgiSocket
 from vgd_kernel.services.network.basic_auth import Password

@@ -20,9 +20,15 @@ from weakref import WeakKeyDictionary
 
 import msgpack
 
-from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.kinds import BigInt, FunctionValue, Lent, ObjectValue, SymbolValue
+from vgd_kernel.model.js.kinds import (
+    BigInt,
+    ErrorValue,
+    FunctionValue,
+    Lent,
+    ObjectValue,
+    SymbolValue,
+)
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.network import HttpRequest

@@ -12,10 +12,8 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.error_value import ErrorValue
-from vgd_kernel.model.js.kinds import BigInt, Lent, ObjectValue
-from vgd_kernel.model.js.order import in_order
-from vgd_kernel.model.js.values import number_text, to_iso, type_name
+from vgd_kernel.model.js.kinds import BigInt, ErrorValue, Lent, ObjectValue
+from vgd_kernel.model.js.values import in_order, number_text, to_iso, type_name
 from vgd_kernel.model.message import UNDEFINED
 
 _ID_PARENTS = frozenset({"parts", "_session", "_linkSource"})

@@ -7,7 +7,7 @@ import math
 import pytest
 
 from vgd_kernel.features.nodered.admin.encoding import encode
-from vgd_kernel.model.error_value import ErrorValue
+from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.message import UNDEFINED
 
 

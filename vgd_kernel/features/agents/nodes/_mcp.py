@@ -13,8 +13,14 @@ from vgd_kernel.model import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import FindService, config_field
 from vgd_kernel.model.services import ConfigNodes
-from vgd_kernel.model.tool_context import without_parameters
-from vgd_kernel.model.tools import ArgumentError, Effect, Tool, ToolResult, tool_name
+from vgd_kernel.model.tools import (
+    ArgumentError,
+    Effect,
+    Tool,
+    ToolResult,
+    tool_name,
+    without_parameters,
+)
 
 MODULES, EXTRA = ("mcp",), "agents"
 

@@ -10,7 +10,7 @@ from pydantic import Field
 from vgd_kernel.features.agents.addresses import Address, AddressError
 from vgd_kernel.features.agents.calls import MEGABYTE, Login, Target
 from vgd_kernel.model import Context, text_field
-from vgd_kernel.model.breaker import BreakerPolicy
+from vgd_kernel.model.circuits import BreakerPolicy
 from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked, has_environment

@@ -23,7 +23,7 @@ from vgd_kernel.features.agents.calls import (
 )
 from vgd_kernel.features.agents.routing.credentials import Credentials
 from vgd_kernel.features.agents.routing.retries import Retries
-from vgd_kernel.model.breaker import Breaker
+from vgd_kernel.model.circuits import Breaker
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.people import Question

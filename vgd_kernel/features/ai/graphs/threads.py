@@ -22,7 +22,7 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import SHARED_KEYS, Message
 from vgd_kernel.model.people import Question
-from vgd_kernel.model.tool_context import own_session
+from vgd_kernel.model.tools import own_session
 
 if TYPE_CHECKING:
     from langchain_core.runnables import RunnableConfig

@@ -32,10 +32,9 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.folders import absolute_file, default_file
 from vgd_kernel.model.people import MAX_ANSWER_CHARS, QUESTION
 from vgd_kernel.model.pieces import ERROR, TEXT, Piece
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.platform_context import observer_context, platform
 from vgd_kernel.model.services import Workplace, Workplaces
 from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.model.witness import observer_context
 
 ResultT = TypeVar("ResultT")
 

@@ -16,7 +16,7 @@ from vgd_kernel.features.ai.chat_models import Turn
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.people import DURABLE_PREFIX
-from vgd_kernel.model.tool_context import own_session
+from vgd_kernel.model.tools import own_session
 
 MAX_SESSIONS = 1_000
 """The limit per node; the least recently used session is evicted."""

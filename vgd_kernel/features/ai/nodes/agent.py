@@ -42,13 +42,15 @@ from vgd_kernel.model.schemas import (
     rows_form,
 )
 from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.tool_context import (
+from vgd_kernel.model.tools import (
     ALWAYS_PASSED,
+    ArgumentError,
+    Tool,
     listed_names,
     parameters_among,
     tool_context,
+    tools_of,
 )
-from vgd_kernel.model.tools import ArgumentError, Tool, tools_of
 from vgd_kernel.model.trace_context import TraceContext
 from vgd_kernel.system.tasks import cancel_and_wait
 

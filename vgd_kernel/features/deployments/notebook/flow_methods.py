@@ -12,9 +12,9 @@ from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout
+from vgd_kernel.model.context_backend import REPLICATED, is_declared
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.graph import refuse
-from vgd_kernel.model.replicated import REPLICATED, is_declared
 from vgd_kernel.model.times import Duration, to_seconds
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook

@@ -38,8 +38,7 @@ from vgd_kernel.features.deployments.wires.wire import Pack, Wire
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.limits import QueuePolicy
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.network import HttpRequest, HttpResponse
-from vgd_kernel.model.streamed_body import StreamedBody
+from vgd_kernel.model.network import HttpRequest, HttpResponse, StreamedBody
 from vgd_kernel.services.parcels import Packer, Parcel, Unpacker, join
 from vgd_kernel.services.tables.arrow import knows_arrow
 

@@ -32,10 +32,10 @@ from vgd_kernel.features.jobs.running.folder import RETRIED
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import add_result, read_results
 from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.code_paths import with_import_advice
 from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.guests import EndsWhenIdle
-from vgd_kernel.model.missing_imports import with_import_advice
 from vgd_kernel.model.python_environment import PythonEnvironments
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.wiring import wires_of

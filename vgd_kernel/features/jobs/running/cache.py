@@ -17,7 +17,7 @@ from typing import Any
 from vgd_kernel.features.jobs.running.folder import RUNS
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.model.run_variables import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
+from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
 from vgd_kernel.system.live_files import file_digest, is_side_file
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"

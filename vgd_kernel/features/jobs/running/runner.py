@@ -37,9 +37,8 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.python_environment import Entries, declarations
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.run_variables import DUE_PARAMETER_VARIABLE
-from vgd_kernel.model.services import RESUMED_SINCE
-from vgd_kernel.model.tracing import TRACE_VARIABLE
+from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, RESUMED_SINCE
+from vgd_kernel.model.trace_context import TRACE_VARIABLE
 from vgd_kernel.services.run_record import HISTORY, read_record, write_record
 
 NOTEBOOK_COMMAND = (

@@ -11,8 +11,7 @@ import math
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.error_value import ErrorValue
-from vgd_kernel.model.js.kinds import BigInt, ObjectValue
+from vgd_kernel.model.js.kinds import BigInt, ErrorValue, ObjectValue
 from vgd_kernel.model.js.values import (
     is_number,
     number_text,

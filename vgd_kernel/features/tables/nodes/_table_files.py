@@ -17,7 +17,7 @@ from vgd_kernel.model.fields import Text
 from vgd_kernel.model.folders import Access
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.guard import Reach, guard_of, hosts_named
-from vgd_kernel.model.run_variables import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
+from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
 from vgd_kernel.model.typed import environment_text
 from vgd_kernel.nodes.storage._files import located
 

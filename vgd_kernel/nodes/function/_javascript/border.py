@@ -25,9 +25,9 @@ import msgspec
 
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.context import Scope
-from vgd_kernel.model.error_value import ErrorValue
 from vgd_kernel.model.js.kinds import (
     BigInt,
+    ErrorValue,
     FunctionValue,
     Lent,
     ObjectValue,

@@ -22,8 +22,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import UNDEFINED, paths
-from vgd_kernel.model.context_backend import ScopeId
-from vgd_kernel.model.context_mirror import MirroredStore
+from vgd_kernel.model.context_backend import MirroredStore, ScopeId
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.nodes.function._javascript.references import (
@@ -44,7 +43,7 @@ CONTENDED_S = 60.0
 
 
 class ScopeMirror:
-    """Implements `vgd_kernel.model.context_mirror.Mirror`.
+    """Implements `vgd_kernel.model.context_backend.Mirror`.
 
     Attributes:
         replicas: One for each engine that uses the scope.

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, cast
 import msgspec
 
 from vgd_kernel.model import UNDEFINED, Context
-from vgd_kernel.model.context_mirror import MirroredScope
+from vgd_kernel.model.context_backend import MirroredScope
 from vgd_kernel.model.errors import ExpressionError, NodeMemoryError
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.services import JavaScript

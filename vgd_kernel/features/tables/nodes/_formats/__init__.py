@@ -10,4 +10,4 @@ modules but `options` import Arrow and pandas, so nodes import them in a thread.
 """
 
 HAS_NODES = False
-"""So the registry does not import these modules (`vgd_kernel.model.node_packages`)."""
+"""So the registry does not import these modules (`vgd_kernel.model.registry`)."""
