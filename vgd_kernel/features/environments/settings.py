@@ -10,7 +10,7 @@ from vgd_kernel.model.times import Days
 
 
 class EnvironmentSettings(BaseModel):
-    """Which Python packages flows can install, and from where."""
+    """Settings for the Python packages that flows can install, and their source."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

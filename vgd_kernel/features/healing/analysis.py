@@ -25,7 +25,7 @@ FULL, FULL_S = 0.8, 30.0
 """A queue this near its limit for this long does not keep up."""
 
 SLOW_S, SLOW_FACTOR, SLOW_FOR_S = 0.25, 3.0, 180.0
-"""A p99 above the first, and so many times the usual one, for this long."""
+"""The minimum p99, its minimum ratio to the usual one, and the minimum duration."""
 
 USUAL_S, KNOWN_S = 86400.0, 600.0
 """Time over which the usual p99 is averaged, and how much of it must have been seen."""

@@ -23,7 +23,7 @@ FAILS = 0.2
 """Share of failures in a round that makes a working node suspect."""
 
 PROOF_MESSAGES = 10
-"""A revision whose node has handled so many is not blamed for what fails later."""
+"""After a node has handled this many, its revision is not blamed for later failures."""
 
 STREAK_FAILURES, STREAK_ROUNDS = 10, 3
 """A suspicion becomes a symptom after both."""

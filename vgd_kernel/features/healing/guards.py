@@ -17,7 +17,7 @@ Rules = Mapping[tuple[str, str], Mode]
 """The modes that users have set, by deployment and remedy; either may be `ANY`."""
 
 History = Sequence[tuple[Incident, Action]]
-"""Actions that were carried out, with their incidents."""
+"""The actions that were applied, with their incidents."""
 
 LOSES_DATA = "a remedy that loses data needs approval"
 

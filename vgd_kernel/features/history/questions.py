@@ -25,7 +25,7 @@ BUDGET = 2000
 """Maximum message copies between two polls by the server; they take about 40 ms."""
 
 PAUSE_S = 30.0
-"""How long a flow that has spent its budget runs without taps."""
+"""Time for which a flow that has spent its budget runs without taps."""
 
 MESSAGE_BYTES = 1_000_000
 """Limit on the complete data in the record of one message."""

@@ -28,13 +28,13 @@ _BASICS = ("LANG", "LC_ALL", "LD_LIBRARY_PATH", "PATH", "TZ")
 
 
 class Rules(TypedDict):
-    """What a kernel may use besides libraries and its scratch folder.
+    """The files and variables that a kernel may use besides libraries and its scratch folder.
 
     Attributes:
-        readable: Files and whole folders.
-        writable: Likewise.
-        listable: Folders in which it sees the names.
-        variables: Its whole environment.
+        readable: Readable files and folders.
+        writable: Writable files and folders.
+        listable: Folders that it may list.
+        variables: Its entire environment.
     """
 
     readable: list[str]
@@ -78,7 +78,7 @@ def _cover(path: Path, guard: PolicyGuard, *, write: bool) -> Iterator[Path]:
 
 
 def main() -> None:
-    """Do what the command line says; never returns."""
+    """Apply the rules and execute the kernel; never returns."""
     file, name, *arguments = sys.argv[1:]
     rules: Rules = json.loads(Path(file).read_text(encoding="utf-8"))
     scratch, program = str(Path(file).parent), shutil.which(name) or name

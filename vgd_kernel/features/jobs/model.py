@@ -35,7 +35,7 @@ BACKFILL_ACTIONS = {
     "succeeded": "skip: already succeeded",
     "pending": "skip: already queued or running",
 }
-"""What a backfill does with a due time, and how that is shown."""
+"""The actions of a backfill for a due time, with their labels."""
 
 
 class _Part(BaseModel):
@@ -163,10 +163,10 @@ class Retries(_Part):
     """The retry policy of a job, with exponential backoff.
 
     Attributes:
-        times: Further tries after the first one.
-        delay_s: Seconds until the first further try.
-        factor: Each wait is this many times the previous one.
-        most_s: Maximum wait in seconds.
+        times: Retries after the first attempt.
+        delay_s: Seconds until the first retry.
+        factor: Each delay is this many times the previous one.
+        most_s: Maximum delay in seconds.
     """
 
     times: int = Field(default=0, ge=0, le=MAX_RETRIES)
@@ -264,9 +264,9 @@ class Progress(_Part):
     """The progress of a run.
 
     Attributes:
-        done: Steps that are done.
-        of: Steps in all.
-        text: What it is at, ``cell 4: fit model``.
+        done: Completed steps.
+        of: Total steps.
+        text: The current step, such as ``cell 4: fit model``.
     """
 
     done: int
@@ -280,28 +280,28 @@ class JobRun(_Part):
     Attributes:
         id: Unique, 16 hex digits.
         job: Id of the job.
-        state: How far it has come; ``queued`` also while it waits for its next try.
-        attempt: Number of the try, from 1.
+        state: Its state; ``queued`` also while it waits for a retry.
+        attempt: Number of the attempt, from 1.
         cause: Why it runs: ``schedule``, ``asked by ada``, ``after nightly``, ….
-        scheduled: When it was due or asked for, seconds since the epoch.
+        scheduled: When it was due or requested, seconds since the epoch.
         due_time: The time that it is for, like Airflow's logical date: ISO 8601 in the job's zone.
             A run on demand or by an event is for the time at which it was requested; one that
             follows, resumes or is started by another run is for that run's time.
-        due_parameter: Name of the parameter that gets the due time; empty: none does.
-        backfill: Id of the backfill that it belongs to; empty: of none.
-        started: When its last try began, None before.
-        finished: When it ended, None before.
-        parameters: What the target gets.
-        resumes: Id of the run whose work this one goes on with; empty: of none.
-        retry_of: Id of the run that this one continues from its failed node; empty: of none.
-        within: Id of the run that has asked for it and waits; empty: none does.
-        folder: Path of its own folder below the server's root, empty before.
-        output: Path of the executed copy below the server's root, empty before.
-        files: Paths of what it wrote beside.
+        due_parameter: Name of the parameter that gets the due time, if any.
+        backfill: Id of its backfill, if any.
+        started: When its last attempt started; None until then.
+        finished: When it ended; None until then.
+        parameters: The values for the target.
+        resumes: Id of the run that it resumes, if any.
+        retry_of: Id of the run that it continues from the failed node, if any.
+        within: Id of the run that started it and waits for it, if any.
+        folder: Path of its folder below the server's root; empty until it starts.
+        output: Path of the executed copy below the server's root, if any.
+        files: Paths of the other files that it wrote.
         results: Values that it recorded.
-        error: Why it failed or was left out; also of the try before, while it waits.
-        progress: How far a run that goes on has come.
-        undelivered: Why a notification has not reached everybody, by its ``to``.
+        error: Why it failed or was skipped; while it waits, the previous attempt's error.
+        progress: The progress of an active run.
+        undelivered: Why a notification has not reached every recipient, by its ``to``.
     """
 
     id: str
@@ -344,9 +344,9 @@ class Notice(_Part):
     Attributes:
         to: As in `Notify`.
         on: The occasion.
-        name: Of the job.
-        run: The run, ended.
-        owner: Whose job it is.
+        name: The job's name.
+        run: The finished run.
+        owner: The job's owner.
         attach: As in `Notify`.
     """
 

@@ -114,9 +114,7 @@ class RunReport:
 
 
 def report_url(settings: ScheduleSettings, job: str, run: str = "") -> str:
-    """Return the URL of a job's latest report, or of one run's.
-
-    It is a path alone where nobody has said how people reach the server.
+    """Return the URL of a job's latest report, or of one run's; only a path without a public URL.
 
     >>> report_url(ScheduleSettings(public_url="https://hub.example", space_name="@plant"), "a1")
     'https://hub.example/services/vgd/reports/@plant/a1'

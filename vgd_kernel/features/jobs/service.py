@@ -321,18 +321,18 @@ class Schedule:
         """Queue one run of a job, and return it.
 
         Args:
-            id: Of the job.
-            parameters: Values for this run in place of the job's.
-            cause: Why, for people.
-            resumes: Id of an earlier run of it; notebooks of a flow that succeeded there since
-                and have not changed are not run again.
+            id: The job's id.
+            parameters: Overrides for this run.
+            cause: The reason that users see.
+            resumes: Id of an earlier run. Unchanged notebooks of a flow that have succeeded since
+                then are not run again.
             within: Id of a run that waits for this one.
             traceparent: The trace that it belongs to.
             due_time: ISO date or time that the run is for. When empty, it is that of the run in
                 ``resumes`` or ``within``, else the value of the due time's parameter, else now.
 
         Raises:
-            FieldError: A parameter cannot be used, or the run would wait for its own end.
+            FieldError: A parameter is invalid, or the run would wait for itself.
             UnknownJobError: There is no such job, or no such earlier run of it.
         """
         job = await self.get(id)
@@ -366,11 +366,7 @@ class Schedule:
     async def retry(self, job: Job, failed: JobRun, history: Path, *, cause: str) -> JobRun:
         """Queue a run that continues a failed one, for the same due time and parameters.
 
-        Args:
-            job: The job.
-            failed: Its run.
-            history: The folder with the stored run of its flow.
-            cause: Why, for people.
+        ``history`` is the folder with the stored run of its flow.
         """
         same = {"job", "due_time", "due_parameter", "parameters"}
         run = JobRun(

@@ -11,7 +11,7 @@ KERNEL_START_S = 300
 
 
 class ScheduleSettings(BaseModel):
-    """How jobs are run."""
+    """Settings for running jobs and sending their notifications."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
@@ -33,14 +33,14 @@ class ScheduleSettings(BaseModel):
     """MQTT broker whose messages trigger jobs: ``mqtt://USER:PASSWORD@HOST:1883``, or ``mqtts://``
     for TLS. Without one, events arrive only through ``POST /vgd/api/events``."""
     job_broker_relay: SecretStr | None = None
-    """Where a hub's service connects this space to the job broker; set by the service."""
+    """URL at which a hub's service connects this space to the job broker; set by the service."""
     mail_server: SecretStr | None = None
     """SMTP server for email: ``smtp://USER:PASSWORD@HOST:587``, or ``smtps://`` for implicit TLS.
     No email is sent if unset."""
     mail_allow_plaintext: bool = False
     """Whether the password may be sent without TLS to a mail server on another machine."""
     mail_relay: SecretStr | None = None
-    """Where a hub's service sends the email of this space; set by the service."""
+    """URL at which a hub's service sends the email of this space; set by the service."""
     mail_sender: str = "visualgriddev@localhost"
     """Sender address of these emails."""
     public_url: str = ""

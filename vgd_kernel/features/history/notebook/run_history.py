@@ -22,7 +22,7 @@ _COLUMNS = ("name", "type", "state", "received", "sent", "rows", "duration_s", "
 
 
 class RunHistory:
-    """What each node did in a job's run, or with one message of a deployment.
+    """The record of what each node did in a job's run, or with one message of a deployment.
 
     Specify nodes by ID or name. The default is the node that failed.
 

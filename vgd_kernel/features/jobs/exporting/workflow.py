@@ -30,18 +30,18 @@ class Result:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One notebook.
+    """One notebook of a workflow.
 
     Attributes:
-        id: Of its node.
-        title: For people.
-        notebook: Path, as the node has it.
-        output: Where a further executed copy goes; may be empty.
+        id: Its node's id.
+        title: Its display name.
+        notebook: The path, as in the node.
+        output: The path for an additional executed copy; may be empty.
         after: Ids of the steps that it waits for.
-        constants: Parameter to value.
-        from_workflow: Parameter to the name of a parameter of the workflow.
-        from_results: Parameter to the results that may fill it; the last one recorded counts, and
-            with none the notebook's default.
+        constants: Constant values by parameter.
+        from_workflow: The name of a workflow parameter, by parameter.
+        from_results: The results that may fill each parameter. The last one recorded wins, and
+            without any the notebook's default applies.
     """
 
     id: str
@@ -56,13 +56,13 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Workflow:
-    """Notebooks, their order, and when they run.
+    """Notebooks, their order, and their schedule.
 
     Attributes:
         plan: Name, trigger, retries and so on.
-        parameters: Name to default, in the type that the notebooks expect.
-        steps: Each after those that it waits for.
-        notes: What of the flow is left behind, a sentence each.
+        parameters: Defaults by name, in the type that the notebooks expect.
+        steps: In dependency order.
+        notes: A sentence for each part of the flow that is not exported.
     """
 
     plan: JobPlan
@@ -73,11 +73,11 @@ class Workflow:
 
 @dataclass(frozen=True, slots=True)
 class Export:
-    """Code for an engine.
+    """The generated code for an engine.
 
     Attributes:
-        code: The whole file.
-        notes: What is not carried over or works otherwise there, a sentence each.
+        code: The file's content.
+        notes: A sentence for each thing that is not exported or behaves differently.
     """
 
     code: str

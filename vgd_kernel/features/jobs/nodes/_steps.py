@@ -23,7 +23,7 @@ from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, StepMemory
 from vgd_kernel.model.typed import compile_input, parse_json
 
 Perform = Callable[[Message, dict[str, Any]], Awaitable[NotebookResult]]
-"""Does the work of a step; gets the message and the values that are offered by name."""
+"""Runs a step, given the message and the values that are available by name."""
 
 MAX_WAITING = 1000
 """Maximum incomplete joins; the oldest is dropped, since a branch may have failed."""
@@ -66,7 +66,7 @@ def handler(ctx: Context, perform: Perform) -> Receive:
 
 
 def _memory_of(ctx: Context) -> StepMemory:
-    """Return the memory of the steps of this flow; a run without one begins anew."""
+    """Return the flow's step memory, or an empty one if the run has no such service."""
     try:
         return ctx.service(StepMemory)
     except PlatformError:

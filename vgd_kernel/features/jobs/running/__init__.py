@@ -27,8 +27,8 @@ class Outcome:
 
     Attributes:
         output: The executed copy of a notebook; None for a flow.
-        results: What was recorded by ``vgd_kernel.result(name, value)``.
-        files: What else it left in its folder.
+        results: The values recorded by ``vgd_kernel.result(name, value)``.
+        files: The other files in its folder.
     """
 
     output: Path | None = None
@@ -56,26 +56,26 @@ class JobRunner(Protocol):
         source: Path | None = None,
         sandbox: Mapping[str, Any] | None = None,
     ) -> Outcome:
-        """Run once; cancelled, it is interrupted, and killed after a grace period.
+        """Run a target once. Cancellation interrupts it, and kills it after a grace period.
 
         Args:
             target: A ``.ipynb`` or a ``.flow.json``.
             parameters: Values for its parameters; see `targets`.
             run: Id of the run.
-            folder: The run's own folder, made when it is not there. It gets the executed copy,
-                the log (`folder.LOG`), the record and the files of the run.
+            folder: The run's folder, created if needed. It gets the executed copy, the log
+                (`folder.LOG`), the record and the files of the run.
             progress: Called on the loop.
-            placement: Labels and resources of the worker that runs it; None: it runs here.
-            resume: Id of an earlier run, whose folder lies beside ``folder``: notebooks of the flow
-                that succeeded since it began are not run again, if nothing of theirs has changed.
-            kernel: Name of the kernel that runs a notebook; empty: the one that it names.
+            placement: Labels and resources of the worker that runs it; None to run it here.
+            resume: Id of an earlier run, whose folder is next to ``folder``. Unchanged notebooks of
+                the flow that succeeded since it started are not run again.
+            kernel: Name of the kernel that runs a notebook; empty for the notebook's own.
             traceparent: The trace that the run belongs to; it gets it as ``TRACEPARENT``.
             sandbox: The `kernel_launcher.Rules` for the kernel of a notebook that runs here.
-            variables: Further environment variables of the run; see `model.services`.
+            variables: Extra environment variables of the run; see `model.run_variables`.
             source: A file of the same name that is run in place of the target, in its folder.
 
         Raises:
-            VgdError: It cannot run, or failed; the text says where and why.
+            VgdError: It cannot run, or failed; the message says where and why.
         """
 
     def expect(self, targets: Sequence[Path]) -> None:

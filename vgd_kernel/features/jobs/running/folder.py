@@ -16,7 +16,7 @@ RUNS = "runs"
 """Name of the folder, beside a target, that holds the folders of its runs."""
 
 LOG = "log.txt"
-"""What the run printed: cells, nodes and the process itself."""
+"""The file with everything that the run printed: cells, nodes and the process itself."""
 
 
 RETRIED = "retried"

@@ -178,7 +178,7 @@ MAX_OUTPUT = 100_000_000
 """Characters of all outputs of a notebook: text, tables, charts. GitHub's limit for a file."""
 
 _OVERHEAD = 1000
-"""What a display costs in memory besides its data, so that many empty ones count too."""
+"""The memory cost of a display besides its data, so that many empty ones count too."""
 
 KERNEL_GUARD = """
 import sys

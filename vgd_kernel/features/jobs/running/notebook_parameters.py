@@ -18,7 +18,7 @@ TAG = "parameters"
 """Tag of the cell that papermill takes for the parameters."""
 
 _TYPE_COMMENT = re.compile(r"type:\s*(\S+)\s*")
-"""How papermill's users say a type without an annotation: ``n = None  # type: int  how many``."""
+"""A type comment as papermill reads it: ``n = None  # type: int  how many``."""
 
 _TIME_TYPES = ("date", "datetime", "Timestamp")
 

@@ -26,7 +26,7 @@ from vgd_kernel.model.address_grammar import load_addresses_later
 
 _COLOURS = re.compile(r"\x1b\[[\d;]*m")
 _ARROW = re.compile(r"^-+> (\d+) (.*)$", re.MULTILINE)
-"""How IPython marks the line of each frame; that of the cell comes first."""
+"""IPython's marker for the line of each frame; the cell's frame comes first."""
 _NO_PYTHON = re.compile(r" \(\d+\.py, line (\d+)\)$")
 """The location at the end of a syntax error; its numbered file name means nothing to users."""
 _DIED = "Kernel died before replying"

@@ -147,7 +147,7 @@ def _check(
 
 
 def _ignore(text: str) -> None:
-    """Take what nobody wants to know."""
+    """Discard a progress message."""
 
 
 def _shown(progress: Progress) -> str:

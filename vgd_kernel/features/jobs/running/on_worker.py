@@ -32,13 +32,13 @@ POLL_S = 0.5
 
 @pickled_as("vgd_kernel.app")
 def deliver_here(order: Order) -> Delivery:
-    """Carry out the run of a job for a server; called on a worker of its Dask cluster."""
+    """Execute a job's run for a server; called on a worker of its Dask cluster."""
     local = {SERVER_FOLDER_VARIABLE: str(Path.cwd())}  # the worker's settings, as for deployments
     return deliver(order, Runner(FLOW_COMMAND, whole_environment() | local | order.environment))
 
 
 def deliver(order: Order, runner: JobRunner) -> Delivery:
-    """Carry an order out in the thread of a Dask task."""
+    """Execute an order in the thread of a Dask task."""
     with tempfile.TemporaryDirectory(prefix="vgd-run-") as place:
         copy, folder = Path(place) / Path(order.target).name, Path(place) / "run"
         bundle = ""

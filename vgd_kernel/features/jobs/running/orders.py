@@ -29,17 +29,16 @@ class Order:
     Attributes:
         run: Id of the run.
         target: Path of the notebook or the flow on the server.
-        text: Its content; a flow with its secrets.
+        text: Its content; a flow includes its secrets.
         folder: Folder of the run on the server.
         parameters: Values of its parameters.
-        resume: Id of the run that it goes on with, where the worker sees that one's folder.
-        kernel: Name of the kernel that runs a notebook; empty: the one that it names.
+        resume: Id of the run to resume, if the worker sees that run's folder.
+        kernel: Name of the kernel that runs a notebook; empty for the notebook's own.
         environment: Variables of the run that a worker cannot know: the server, the due time.
         traceparent: The trace that it belongs to, if any.
-        runs_text: Run ``text`` even where the target can be seen. Older servers leave it out.
-        retry_files: For a retry from a node, what its folder must hold, by path in it. Older
-            servers leave it out.
-        bundle: The hash of the flow's Python environment, if any. Older servers leave it out.
+        runs_text: Run ``text`` even if the worker sees the target. Older servers omit it.
+        retry_files: The files for a retry from a node, by relative path. Older servers omit it.
+        bundle: The hash of the flow's Python environment, if any. Older servers omit it.
         blobs: Files of that environment.
     """
 

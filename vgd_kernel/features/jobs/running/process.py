@@ -48,7 +48,7 @@ class Started(NamedTuple):
 
     Attributes:
         process: The process.
-        output: Reading end of the pipe that is its standard error; whoever takes it closes it.
+        output: The read end of its standard error pipe, which the caller must close.
     """
 
     process: Process

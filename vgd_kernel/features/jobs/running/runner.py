@@ -177,14 +177,14 @@ class Runner:
 
 @dataclass(frozen=True, slots=True)
 class _Prepared:
-    """A run that can begin: its folder is there.
+    """A run that is ready to start; its folder exists.
 
     Attributes:
-        folder: Of the run.
-        output: Where the executed copy of a notebook goes; None for a flow.
-        task: What the process gets.
-        environment: Variables that it gets besides those of all runs.
-        record: What is kept of it.
+        folder: The run's folder.
+        output: The path for the executed copy of a notebook; None for a flow.
+        task: The task for the process.
+        environment: Variables in addition to those of all runs.
+        record: The record that is written to its folder.
         entries: Its flow; empty for a notebook.
     """
 

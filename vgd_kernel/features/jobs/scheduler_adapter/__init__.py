@@ -22,13 +22,11 @@ CLASSES = {
 
 
 def take_over(serverapp: Any) -> None:
-    """Let jupyter-scheduler, where it is enabled, run jobs as we do.
-
-    What a person has configured stays.
+    """Make jupyter-scheduler, if it is enabled, use our runner; the user's configuration wins.
 
     Args:
-        serverapp: The server (``jupyter_server.serverapp.ServerApp``). Its extensions are linked in
-            order of name, so jupyter-scheduler is there before us, and loaded after all of them.
+        serverapp: The ``jupyter_server.serverapp.ServerApp``. Its extensions are linked in order of
+            name, so jupyter-scheduler is linked before us, and loaded after all of them.
     """
     point = serverapp.extension_manager.extension_points.get("jupyter_scheduler")
     if point is None or point.app is None:

@@ -20,13 +20,13 @@ Statistic = Literal["mean", "min", "max"]
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """Samples or buckets in the order of their times; all columns are equally long.
+    """Samples or buckets in time order; all columns have the same length.
 
     Attributes:
-        times: Seconds since 1970; a bucket stands at its beginning.
-        means: The value of a sample, the mean of a bucket.
-        lows: The least value of each bucket.
-        highs: The greatest.
+        times: Seconds since 1970; for a bucket, its start.
+        means: The value of a sample, or the mean of a bucket.
+        lows: The minimum of each bucket.
+        highs: The maximum of each bucket.
         counts: Samples in each bucket; None in a block of samples.
     """
 

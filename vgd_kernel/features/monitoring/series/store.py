@@ -186,7 +186,7 @@ class SeriesStore:
             self._opened_s = self._recorded_s
 
     def _roll_up(self, tier: int, now_s: float) -> None:
-        """Make coarser blocks of all that lie outside the present span of the next tier."""
+        """Downsample the blocks that are outside the current span of the next tier."""
         span_s = SPANS_S[tier + 1]
         begin_s = now_s // span_s * span_s
         due = "tier = ? AND NOT is_rolled AND (start_s < ? OR start_s >= ?)"
