@@ -1,44 +1,43 @@
 """Deployments: flows that a server keeps running on workers, and rollouts of their revisions.
 
 `flow.deploy()` or the canvas posts a document to the server, which stores it as an immutable
-revision. `model.partitions` cuts it by the placements of its tabs, groups and nodes, and each part
-runs as one or more *copies*. A worker that already runs a replica takes a new revision in place:
-only the nodes that changed restart. The replicas of a lost worker start elsewhere from their last
-state; those that must run only once wait until the worker's *lease* has expired.
+revision. `model.partitions` splits it by the placements of its tabs, groups and nodes, and each
+part runs as one or more replicas (*copies* in the code). A worker that already runs a replica
+applies a new revision in place: only the nodes that changed restart. The replicas of a lost worker
+start elsewhere from their last state; single-instance ones wait until its *lease* has expired.
 
-Nodes report whether they work, or `engine.reporting.readiness` infers it. Workers send these
-*faults* with each heartbeat, and `condition` turns them into the one verdict that every surface
-shows. A worker lists its ``CAPABILITIES``, so a server can also use workers of the previous
-release.
+Nodes report whether they work, or `engine.readiness` infers it. Workers send these *faults* with
+each heartbeat, and `condition` turns them into the status that every interface shows. A worker's
+*card* lists its ``CAPABILITIES``, so a server can also use workers of the previous release.
 
 - `service`: `Deployments`, the entry point for routes and other features. `store`: its tables.
 - `planner` chooses workers. `control.machine` decides on every event (pure: events in, effects
-  out), and `control.controller` carries the effects out over a `link` to each worker.
-  `control.embedded` is the server's own cluster, and `control.scaling` sizes it.
+  out), and `control.controller` executes the effects over a `link` to each worker.
+  `control.embedded` is the server's built-in cluster, and `control.scaling` sizes it.
+  `control.suspects` finds the replica that crashes workers.
 - `worker`: the worker process. `worker.endpoint` takes orders and `worker.host` runs the replicas.
-  A worker can go on alone: `worker.data_directory` keeps its encrypted orders and state on disk.
-  After a reboot it resumes what the placement's ``when_alone`` allows, under the old epochs, and
-  the server adopts it later (`control.offline_policy`). `preload` lets any Dask worker host flows.
-  `control.suspects` finds the replica that ends workers.
-- Shared by server and worker: `activity`, `channel`, `replicas`, `lease`, `heartbeat`, `state_sync`
+  A worker can run offline: `worker.data_directory` stores its encrypted orders and its state. After
+  a reboot it resumes what the placement's ``when_alone`` allows, under the old epochs, and the
+  server adopts that later (`control.offline_policy`). `preload` lets any Dask worker host flows.
+- Shared by server and worker: `activity`, `channel`, `heartbeat`, `lease`, `replicas`, `state_sync`
   and `vitals`. `enrollment` and `trust` issue and renew the certificates of machines.
 - A worker that the server cannot reach dials out (`worker.uplink`, `control.uplinks`). Its link and
   its relayed wires are streams of that one connection (`uplink`).
 - `wires`: carries messages between the parts of a flow on different workers.
 - `gateway`: receives HTTP requests, and tunnels each to a worker that serves the route.
-- `rollouts`: every revision enters through `rollouts.service`. The pure `rollouts.state` is stored
-  before the replicas are told. `rollouts.judge` gives **a canary's verdict** by e-values, which
-  stay valid however often they are checked. `rollouts.behavior` compares HTTP statuses, the flow's
-  `rollouts.ends` and latency, which a `probe` on the workers measures only during a rollout. During
-  a canary the sources stay with the old revision, and a hidden node hands slots of keys to the new
-  one (`canary`, `wires.shift`). A stage is the deployment ``NAME.STAGE`` (`rollouts.stages`).
+- `rollouts`: every revision enters through `rollouts.service`, which stores the pure
+  `rollouts.state` before it updates replicas. `rollouts.judge` gives **a canary's verdict** by
+  e-values, which stay valid however often they are checked. `rollouts.behavior` compares HTTP
+  statuses, the flow's `rollouts.ends` and latency, which a `probe` on the workers measures only
+  during a rollout. During a canary the sources stay with the old revision, and a hidden node sends
+  slots of keys to the new one (`canary`, `wires.shift`). A stage is the deployment ``NAME.STAGE``
+  (`rollouts.stages`).
 - A part with ``each`` has one *instance* on every device of a group (`control.placement_rules`),
-  with `device_values` of its own. `rollouts.waves` releases a revision to them step by step,
-  `rollouts.wave_rollout` judges it, and `group_status` sums them up. `worker.failing_nodes` finds
-  an instance whose messages all fail.
-- `bundle_manager` fixes a revision's Python environment, and `control.placement_rules` lets the old
-  revision run while that is built.
-- `nodes`: *fitness*, which sets the goals that a revision is judged by.
+  with its own `device_values`. `rollouts.waves` releases a revision to them step by step,
+  `rollouts.wave_rollout` evaluates it, and `group_status` summarizes them. `worker.failing_nodes`
+  finds an instance whose messages all fail.
+- `bundle_manager` locks a revision's Python environment; the old revision runs while that is built.
+- `nodes`: *fitness*, which sets the goals that a revision is evaluated by.
 """
 
 from vgd_kernel.feature import Feature

@@ -74,7 +74,10 @@ def _address(values: Entry) -> tuple[str, str]:
 
 
 def conflicts(name: str, clients: Mapping[str, Iterable[MqttClient]]) -> list[str]:
-    """Return a warning for each client ID that a deployment shares, with itself or with others."""
+    """Return a warning for each MQTT client ID that a deployment shares, even with itself.
+
+    A broker disconnects all but the newest connection with one ID.
+    """
     users: dict[tuple[str, str, str], list[tuple[str, MqttClient]]] = {}
     for deployment, own in clients.items():
         for client in own:

@@ -151,7 +151,10 @@ def why_unfit(
 
 
 def prepare(item: ReplicaSet, copy: Copy, address: str, kind: DeployKind) -> list[Effect] | None:
-    """Return what to do before a replica is started on a worker; None if it can start now."""
+    """Return the effects that must precede a replica's start; None if it can start now.
+
+    A running replica keeps its revision and epoch until the next revision's environment is built.
+    """
     if copy.part is None or not copy.part.has_environment:
         return None
     if copy.phase not in ("running", "updating") or not copy.address:

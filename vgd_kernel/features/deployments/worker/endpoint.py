@@ -433,7 +433,7 @@ DEAD_LETTER_BATCH = 200
 
 
 async def manage_backlogs(exchange: Exchange | None, request: Mapping[str, Any]) -> Json:
-    """Execute a server's decisions, and return `Backlogs.report` with ``losses`` and ``dead``.
+    """Run the ``backlogs`` operation of `control.backlogs`; return the report on the logs.
 
     Args:
         exchange: The worker's exchange.

@@ -212,7 +212,7 @@ def if_assigned(host: str) -> str:
 
 
 class AddressFinder:
-    """Looks up the worker's address in a thread, one lookup at a time."""
+    """Looks up the worker's address in a thread; it may appear after the boot, or change."""
 
     def __init__(self, host: str, last: str, mesh: MeshSettings | None) -> None:
         """Create the finder.
