@@ -1,0 +1,6 @@
+"""Compiles flow documents into plans, and analyzes them. Nothing here starts a node.
+
+- `compile`: the plan. `environment`: its environment variables. `differences`: what a deployment
+  restarts.
+- `order`, `readers`: which shortcuts are safe. `islands`: which tabs run in Node-RED.
+"""

@@ -1,0 +1,5 @@
+"""Errors, statuses, logs, node health and traces.
+
+- `reports`: the entry point. `routing`: catch, status and complete nodes. `errors`: error messages.
+- `readiness`: faults of started nodes. `tracer`: spans.
+"""
