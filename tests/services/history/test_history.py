@@ -11,8 +11,8 @@ from vgd_kernel.app import start_run
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
-from vgd_kernel.features.history.comparison import compare
 from vgd_kernel.features.history.debugging import debug_pins
+from vgd_kernel.features.history.views import compare
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.plan.planner import LazyPlanner
 from vgd_kernel.features.tables.settings import TableSettings

@@ -13,10 +13,10 @@ from vgd_server.base import Body, BodyError, VGDHandler
 
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.history import views
-from vgd_kernel.features.history.comparison import compare
 from vgd_kernel.features.history.debugging import debug_pins
 from vgd_kernel.features.history.job_runs import LATEST, JobHistories, read_source
 from vgd_kernel.features.history.messages import MessageHistory
+from vgd_kernel.features.history.views import compare
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
