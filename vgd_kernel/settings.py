@@ -21,10 +21,10 @@ from vgd_kernel.feature import parts, unique
 from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import PlatformError, wanted
 from vgd_kernel.services.cluster.config import ClusterSettings
+from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.flows.config import FlowSettings
-from vgd_kernel.services.mesh.config import MeshSettings
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
 from vgd_kernel.services.rights.config import RightsSettings

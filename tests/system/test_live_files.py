@@ -15,10 +15,10 @@ from vgd_kernel.features.environments.bundles import Lock, collect
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.prepared import Prepared
 from vgd_kernel.features.environments.settings import EnvironmentSettings
+from vgd_kernel.features.jobs.run_history.graph import Graph
 from vgd_kernel.features.jobs.running.cache import key_of
 from vgd_kernel.model import installed
 from vgd_kernel.notebook.desk import Desk
-from vgd_kernel.services.history.graph import Graph
 from vgd_kernel.system import live_files
 
 COUNT = """

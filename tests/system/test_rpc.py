@@ -8,9 +8,9 @@ import socket
 import pytest
 
 from vgd_kernel.features.deployments.channel import Channel
+from vgd_kernel.features.deployments.mesh.connection import MeshStream, PeerClient
 from vgd_kernel.features.nodered.processes.link import Link, LinkError
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.mesh.connection import MeshStream, PeerClient
 from vgd_kernel.services.network.tunnel import read_frame, write_frame
 from vgd_kernel.services.nodejs.channel import Channel as NodeChannel
 from vgd_kernel.system.rpc import PendingRequests, framed, read_framed, take_frames

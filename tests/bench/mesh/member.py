@@ -13,12 +13,12 @@ import time
 from functools import partial
 from pathlib import Path
 
-import vgd_kernel.services.mesh.mdns
-import vgd_kernel.services.mesh.node  # noqa: F401 - imports are not the time of discovery
-from vgd_kernel.services.mesh.config import MeshSettings
-from vgd_kernel.services.mesh.gossip import Rumor
-from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
-from vgd_kernel.services.mesh.opening import open_mesh
+import vgd_kernel.features.deployments.mesh.mdns
+import vgd_kernel.features.deployments.mesh.node  # noqa: F401 - imports are not the time of discovery
+from vgd_kernel.features.deployments.mesh.gossip import Rumor
+from vgd_kernel.features.deployments.mesh.kinship_gossip import KinshipGossip
+from vgd_kernel.features.deployments.mesh.startup import open_mesh
+from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.security.identity import Identity
 
 

@@ -5,11 +5,11 @@ import contextlib
 
 from waiting import until
 
-from vgd_kernel.services.mesh.config import MeshSettings, split_address
-from vgd_kernel.services.mesh.connection import MeshStream
-from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
-from vgd_kernel.services.mesh.listener import Listener
-from vgd_kernel.services.mesh.node import Mesh
+from vgd_kernel.features.deployments.mesh.connection import MeshStream
+from vgd_kernel.features.deployments.mesh.kinship_gossip import KinshipGossip
+from vgd_kernel.features.deployments.mesh.listener import Listener
+from vgd_kernel.features.deployments.mesh.node import Mesh
+from vgd_kernel.services.cluster.mesh_config import MeshSettings, split_address
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.system.tasks import TaskSet
 

@@ -23,7 +23,7 @@ import kinship
 import numpy as np
 from goals import Row, single, worst_of
 
-from vgd_kernel.services.mesh.kinship_gossip import PACES
+from vgd_kernel.features.deployments.mesh.kinship_gossip import PACES
 
 LOSS = 0.02
 """Share of packets that are lost."""

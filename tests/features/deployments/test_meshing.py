@@ -10,12 +10,12 @@ from ports import closed_port, free_port
 from waiting import until
 
 from vgd_kernel.features.deployments.control.cluster import MeshDirectory, lead_mesh
+from vgd_kernel.features.deployments.mesh.mdns import find_join_ports
+from vgd_kernel.features.deployments.mesh.startup import open_mesh
 from vgd_kernel.features.deployments.worker.mesh_member import ClusterRecord, WorkerMesh
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.mesh.config import MeshSettings
-from vgd_kernel.services.mesh.mdns import find_join_ports
-from vgd_kernel.services.mesh.opening import open_mesh
+from vgd_kernel.services.cluster.mesh_config import MeshSettings
 
 pytestmark = pytest.mark.asyncio
 

@@ -9,6 +9,7 @@ import pytest
 from patience import PATIENCE_S
 from ports import closed_port
 
+from vgd_kernel.features.deployments.control.directory import dashboard_of
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.worker import worker
@@ -17,7 +18,6 @@ from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.cluster.addresses import local_address
 from vgd_kernel.services.cluster.card import WorkerCard, describe_labels, read_cards
-from vgd_kernel.services.cluster.directory import dashboard_of
 
 NOWHERE = f"tcp://127.0.0.1:{closed_port()}"
 

@@ -164,8 +164,8 @@ import asyncio, sys
 import vgd_kernel.features.deployments.control.cluster
 import vgd_kernel.features.deployments.worker.worker
 import vgd_kernel.features.mesh.survey
-from vgd_kernel.services.mesh.opening import MeshSettings, open_mesh
+from vgd_kernel.features.deployments.mesh.startup import MeshSettings, open_mesh
 assert asyncio.run(open_mesh(MeshSettings(), object(), "127.0.0.1")) is None
-assert not {"kinship", "zeroconf", "vgd_kernel.services.mesh.node"} & sys.modules.keys()
+assert not {"kinship", "zeroconf", "vgd_kernel.features.deployments.mesh.node"} & sys.modules.keys()
 """
     subprocess.run((sys.executable, "-c", code), check=True)

@@ -13,6 +13,11 @@ from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.history.debugging import debug_pins
 from vgd_kernel.features.history.views import compare
+from vgd_kernel.features.jobs.run_history import writer as writer_module
+from vgd_kernel.features.jobs.run_history.retry import Retry, RetryError
+from vgd_kernel.features.jobs.run_history.stored import StoredRun
+from vgd_kernel.features.jobs.run_history.values import HistoryError
+from vgd_kernel.features.jobs.run_history.writer import HistoryWriter
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.plan.planner import LazyPlanner
 from vgd_kernel.features.tables.settings import TableSettings
@@ -22,11 +27,6 @@ from vgd_kernel.model.history import HistoryLimits, history_limits
 from vgd_kernel.model.pins import pins_of
 from vgd_kernel.model.secrecy import conceal
 from vgd_kernel.notebook.flow import Flow
-from vgd_kernel.services.history import writer as writer_module
-from vgd_kernel.services.history.retry import Retry, RetryError
-from vgd_kernel.services.history.stored import StoredRun
-from vgd_kernel.services.history.values import HistoryError
-from vgd_kernel.services.history.writer import HistoryWriter
 from vgd_kernel.services.pins import read_pin
 
 pytestmark = pytest.mark.asyncio

@@ -9,9 +9,9 @@ import pytest
 from mesh.members import Cable, lay, meshes
 from waiting import until
 
+from vgd_kernel.features.deployments.mesh import paths
 from vgd_kernel.features.deployments.wires import Exchange, Peer
 from vgd_kernel.features.deployments.wires.frames import Open, write
-from vgd_kernel.services.mesh import paths
 
 pytestmark = pytest.mark.asyncio
 

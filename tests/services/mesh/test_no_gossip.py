@@ -6,8 +6,8 @@ import pytest
 from mesh.members import meshes, names
 from waiting import until
 
-from vgd_kernel.services.mesh.config import MeshSettings
-from vgd_kernel.services.mesh.opening import open_mesh
+from vgd_kernel.features.deployments.mesh.startup import open_mesh
+from vgd_kernel.services.cluster.mesh_config import MeshSettings
 
 
 @pytest.mark.asyncio

@@ -7,11 +7,11 @@ from mesh.members import Cable, lay, meshes, names
 from ports import free_port
 from waiting import until
 
+from vgd_kernel.features.deployments.mesh import discovery, node, paths
+from vgd_kernel.features.deployments.mesh.connection import MAX_BYTES
+from vgd_kernel.features.deployments.mesh.discovery import MEMBERS_FILE
+from vgd_kernel.features.deployments.mesh.kinship_gossip import KinshipGossip
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.mesh import node, paths, scout
-from vgd_kernel.services.mesh.connection import MAX_BYTES
-from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
-from vgd_kernel.services.mesh.scout import MEMBERS_FILE
 from vgd_kernel.services.security.authority import Authority
 
 pytestmark = pytest.mark.asyncio
@@ -75,7 +75,7 @@ async def test_a_request_carries_the_name_of_the_certificate_and_errors_come_bac
 async def test_requests_go_through_a_third_member_until_the_direct_path_is_back(
     tmp_path, monkeypatch
 ):
-    for module in (node, paths, scout):
+    for module in (node, paths, discovery):
         monkeypatch.setattr(module, "DIAL_LIMIT_S", 3.0)  # a cut cable is known by it alone
     async with meshes(tmp_path) as make:
         c = await make("c", mesh_pace="wan")

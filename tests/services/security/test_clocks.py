@@ -7,9 +7,9 @@ import time
 import pytest
 from waiting import until
 
-from vgd_kernel.services.cluster import membership
+from vgd_kernel.features.deployments.worker import membership
+from vgd_kernel.features.deployments.worker.membership import Membership
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.services.cluster.membership import Membership
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.dask_roles import dask_security
 from vgd_kernel.services.security.identity import Identity

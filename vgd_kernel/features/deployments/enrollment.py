@@ -38,7 +38,7 @@ from vgd_kernel.features.deployments.uplink.carrier import (
 )
 from vgd_kernel.features.deployments.uplink.dialer import Proxy, dial, is_address
 from vgd_kernel.model.errors import PeerError, PlatformError, VgdError
-from vgd_kernel.services.mesh.config import MeshSettings, own_address
+from vgd_kernel.services.cluster.mesh_config import MeshSettings, own_address
 from vgd_kernel.services.security.authority import SECRET_BYTES, Authority, RevokedError
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 from vgd_kernel.services.security.identity import DOORS, KEY, Identity, keep_identity
@@ -280,7 +280,7 @@ async def _discover_endpoint(fingerprint: bytes, host: str) -> str:
     """Return the address of an authority's enrollment endpoint, discovered by mDNS."""
     addresses, cause = [], "No server for this token was found on this network"
     try:
-        from vgd_kernel.services.mesh.mdns import find_join_ports
+        from vgd_kernel.features.deployments.mesh.mdns import find_join_ports
 
         addresses = await find_join_ports(fingerprint, host)
     except (ModuleNotFoundError, OSError) as error:

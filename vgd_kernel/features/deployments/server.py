@@ -11,6 +11,7 @@ from vgd_kernel.equipment import sandbox_site
 from vgd_kernel.features.deployments.control.cluster import DaskCluster
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
 from vgd_kernel.features.deployments.gateway.ports import Ports
+from vgd_kernel.features.deployments.mesh.startup import is_wanted
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.trust import Trust
@@ -21,7 +22,6 @@ from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.confinement.access import Access
-from vgd_kernel.services.mesh.opening import is_wanted
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.settings import (
     Settings,

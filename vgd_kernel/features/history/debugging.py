@@ -6,12 +6,12 @@ import json
 from typing import Any
 
 from vgd_kernel.engine.node_recorder import shortened
+from vgd_kernel.features.jobs.run_history.graph import Graph
+from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.services.history.graph import Graph
-from vgd_kernel.services.history.stored import StoredRun, is_whole
 from vgd_kernel.services.pins import write_pin
 
 

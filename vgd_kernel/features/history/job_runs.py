@@ -10,13 +10,13 @@ from typing import Any
 
 from vgd_kernel.features.jobs.histories import histories_of
 from vgd_kernel.features.jobs.model import ENDED, Job, JobRun
+from vgd_kernel.features.jobs.run_history.retry import Retry, RetryError
+from vgd_kernel.features.jobs.run_history.stored import INDEX, StoredRun
+from vgd_kernel.features.jobs.run_history.values import HistoryError
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.history.retry import Retry, RetryError
-from vgd_kernel.services.history.stored import INDEX, StoredRun
-from vgd_kernel.services.history.values import HistoryError
 
 Json = dict[str, Any]
 

@@ -193,8 +193,8 @@ class MessageTraces:
 
     def _encode(self, pairs: list[tuple[_Trace, RunRecord]]) -> list[Json]:
         # a worker without traffic does not load these
-        from vgd_kernel.services.history.graph import Graph
-        from vgd_kernel.services.history.indexing import Indexer, RunState
+        from vgd_kernel.features.jobs.run_history.graph import Graph
+        from vgd_kernel.features.jobs.run_history.indexing import Indexer, RunState
 
         graph, parts = Graph(self._run.document, self._run.registry), []
         for trace, record in pairs:

@@ -17,12 +17,12 @@ from vgd_kernel.features.history.debugging import debug_pins
 from vgd_kernel.features.history.job_runs import LATEST, JobHistories, read_source
 from vgd_kernel.features.history.messages import MessageHistory
 from vgd_kernel.features.history.views import compare
+from vgd_kernel.features.jobs.run_history.graph import storable
+from vgd_kernel.features.jobs.run_history.stored import StoredRun
+from vgd_kernel.features.jobs.run_history.values import HistoryError
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.history.graph import storable
-from vgd_kernel.services.history.stored import StoredRun
-from vgd_kernel.services.history.values import HistoryError
 
 VIEWS = ("comparison", "data", "messages", "pins")
 

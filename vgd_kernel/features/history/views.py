@@ -8,11 +8,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from vgd_kernel.features.jobs.run_history.graph import Graph
+from vgd_kernel.features.jobs.run_history.stored import StoredRun
+from vgd_kernel.features.jobs.run_history.values import encode
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.services.history.graph import Graph
-from vgd_kernel.services.history.stored import StoredRun
-from vgd_kernel.services.history.values import encode
 from vgd_kernel.services.inspection.node_data import DataQuestions, NodeData
 from vgd_kernel.services.inspection.questions import Questions
 

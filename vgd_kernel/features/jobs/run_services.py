@@ -42,7 +42,7 @@ def services(settings: Settings) -> dict[type, object]:
 
 
 def _history(folder: Path, document: FlowDocument, registry: Registry) -> RunHistory:
-    from vgd_kernel.services.history.writer import HistoryWriter
+    from vgd_kernel.features.jobs.run_history.writer import HistoryWriter
 
     return HistoryWriter(folder, document, registry)
 

@@ -27,8 +27,8 @@ from vgd_kernel.system.tasks import TaskSet, every
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.link import Link
+    from vgd_kernel.features.deployments.mesh.node import Mesh
     from vgd_kernel.features.deployments.service import Deployments
-    from vgd_kernel.services.mesh.node import Mesh
 
 FILE = "mesh.sqlite"
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from vgd_kernel.features.deployments.control.directory import OnCards
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.cluster.directory import OnCards
 
 
 class NoCluster:

@@ -1,6 +1,6 @@
 """Machines that find and watch each other without a server, and relay for each other.
 
-`node.Mesh` is one member, and `opening` starts one when the settings ask for it. On a single
+`node.Mesh` is one member, and `startup` starts one when the settings ask for it. On a single
 machine the transport is not imported.
 
 Gossip gives addresses; certificates give trust. mDNS (`mdns`), bootstrap addresses and SWIM

@@ -11,22 +11,22 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Protocol
 
 from vgd_kernel.features.deployments.control.dashboard import PAGE, has_bokeh
+from vgd_kernel.features.deployments.control.directory import CardMerger, DaskDirectory, OnCards
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
+from vgd_kernel.features.deployments.mesh.startup import open_mesh
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
-from vgd_kernel.services.cluster.directory import CardMerger, DaskDirectory, OnCards
-from vgd_kernel.services.mesh.opening import open_mesh
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.uplinks import Uplinks
+    from vgd_kernel.features.deployments.mesh.node import Mesh
+    from vgd_kernel.features.deployments.mesh.roster import Member
     from vgd_kernel.features.deployments.trust import Trust
-    from vgd_kernel.services.mesh.config import MeshSettings
-    from vgd_kernel.services.mesh.node import Mesh
-    from vgd_kernel.services.mesh.roster import Member
+    from vgd_kernel.services.cluster.mesh_config import MeshSettings
     from vgd_kernel.services.security.identity import Identity
 
 

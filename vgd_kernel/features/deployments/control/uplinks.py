@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.mesh.connection import MeshStream, splice
+from vgd_kernel.features.deployments.mesh.roster import id_of
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
 from vgd_kernel.features.deployments.uplink.pace import PACES, STANDARD
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.card import DIALS_OUT, WorkerCard
-from vgd_kernel.services.mesh.config import split_address
-from vgd_kernel.services.mesh.connection import MeshStream, splice
-from vgd_kernel.services.mesh.roster import id_of
+from vgd_kernel.services.cluster.mesh_config import split_address
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 

@@ -42,9 +42,9 @@ from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.mesh.node import Mesh
     from vgd_kernel.features.deployments.worker.uplink import Uplink
-    from vgd_kernel.services.mesh.config import MeshSettings
-    from vgd_kernel.services.mesh.node import Mesh
+    from vgd_kernel.services.cluster.mesh_config import MeshSettings
     from vgd_kernel.services.security.identity import Identity
 
 

@@ -10,14 +10,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.feature import parts
+from vgd_kernel.features.deployments.mesh.startup import open_mesh
 from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.services.mesh.opening import open_mesh
 from vgd_kernel.system.files import write_private
 
 if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.mesh.node import Mesh
     from vgd_kernel.features.deployments.wires import Exchange
-    from vgd_kernel.services.mesh.config import MeshSettings
-    from vgd_kernel.services.mesh.node import Mesh
+    from vgd_kernel.services.cluster.mesh_config import MeshSettings
     from vgd_kernel.services.security.identity import Identity
 
 
@@ -63,7 +63,7 @@ class WorkerMesh:
             return
         if self._record is not None and self._record.cluster != cluster:
             mesh.belong(self._record.cluster)  # a server has set it meanwhile
-        from vgd_kernel.services.mesh.roster import id_of
+        from vgd_kernel.features.deployments.mesh.roster import id_of
 
         async def show_card(*_: object) -> dict[str, Any]:
             return card.to_json()

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
 from vgd_kernel.features.deployments.worker.host import FlowHost
+from vgd_kernel.features.deployments.worker.membership import Membership
 from vgd_kernel.features.deployments.worker.status_file import StatusFile
-from vgd_kernel.services.cluster.membership import Membership
 from vgd_kernel.system.retry import backoff_s
 
 if TYPE_CHECKING:

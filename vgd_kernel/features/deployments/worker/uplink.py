@@ -18,15 +18,15 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.channel import Channel
+from vgd_kernel.features.deployments.mesh.connection import MeshStream, splice
+from vgd_kernel.features.deployments.mesh.listener import Listener, adopt
+from vgd_kernel.features.deployments.mesh.roster import id_of
 from vgd_kernel.features.deployments.uplink.carrier import UPLINK, Streams
 from vgd_kernel.features.deployments.uplink.dialer import dial_any, is_url, preferred
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
 from vgd_kernel.features.deployments.uplink.pace import METERED, PACES, STANDARD
 from vgd_kernel.model.hosts import is_loopback
-from vgd_kernel.services.mesh.config import split_address
-from vgd_kernel.services.mesh.connection import MeshStream, splice
-from vgd_kernel.services.mesh.listener import Listener, adopt
-from vgd_kernel.services.mesh.roster import id_of
+from vgd_kernel.services.cluster.mesh_config import split_address
 from vgd_kernel.services.security.reasons import tls_reason
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.retry import backoff_s

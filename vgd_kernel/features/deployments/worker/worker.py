@@ -34,6 +34,7 @@ from vgd_kernel.features.deployments.wires.sockets import Authorize
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.endpoint import Endpoint
 from vgd_kernel.features.deployments.worker.host import FlowHost
+from vgd_kernel.features.deployments.worker.membership import Membership
 from vgd_kernel.features.deployments.worker.monitoring import Readiness, drain, worker_samples
 from vgd_kernel.features.deployments.worker.offline_tasks import OfflineTasks
 from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
@@ -51,9 +52,8 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.services.cluster.addresses import route_to
 from vgd_kernel.services.cluster.card import CAPABILITIES, PROTOCOL, RESTART, WorkerCard
-from vgd_kernel.services.cluster.membership import Membership
+from vgd_kernel.services.cluster.mesh_config import MeshSettings, own_address
 from vgd_kernel.services.heavy.heavy import Heavy
-from vgd_kernel.services.mesh.config import MeshSettings, own_address
 from vgd_kernel.services.security.curve import CurveKeys, to_z85
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.metrics_port import metrics_port

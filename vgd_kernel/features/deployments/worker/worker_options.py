@@ -17,7 +17,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.hosts import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER
-from vgd_kernel.services.mesh.config import MeshSettings
+from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 

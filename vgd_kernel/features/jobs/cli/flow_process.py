@@ -26,6 +26,9 @@ from vgd_kernel.cli.run import Printer
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
+from vgd_kernel.features.jobs.run_history.retry import Retry
+from vgd_kernel.features.jobs.run_history.stored import StoredRun
+from vgd_kernel.features.jobs.run_history.writer import HistoryWriter
 from vgd_kernel.features.jobs.running.child import ParentChannel, serve
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow, with_values
 from vgd_kernel.features.jobs.running.folder import RETRIED
@@ -40,9 +43,6 @@ from vgd_kernel.model.python_environment import PythonEnvironments
 from vgd_kernel.model.serialise import to_jsonable
 from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
-from vgd_kernel.services.history.retry import Retry
-from vgd_kernel.services.history.stored import StoredRun
-from vgd_kernel.services.history.writer import HistoryWriter
 from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.settings import read_settings

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.hosts import is_loopback
-from vgd_kernel.services.mesh.config import MeshSettings
+from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.mesh.gossip import Gossip
-    from vgd_kernel.services.mesh.node import Mesh
+    from vgd_kernel.features.deployments.mesh.gossip import Gossip
+    from vgd_kernel.features.deployments.mesh.node import Mesh
     from vgd_kernel.services.security.identity import Identity
 
 logger = logging.getLogger(__name__)
@@ -53,7 +53,7 @@ async def open_mesh(
     try:
         for module in ("node", *(["mdns"] if settings.mdns else [])):
             await asyncio.to_thread(importlib.import_module, f"{__package__}.{module}")
-        from vgd_kernel.services.mesh.node import Mesh
+        from vgd_kernel.features.deployments.mesh.node import Mesh
 
         mesh = Mesh(settings, identity, await _gossip(settings))
         mesh.belong(cluster)
@@ -87,10 +87,10 @@ async def _can_import(module: str) -> bool:
 
 async def _gossip(settings: MeshSettings) -> Gossip:
     if await _can_import("kinship"):
-        from vgd_kernel.services.mesh.kinship_gossip import KinshipGossip
+        from vgd_kernel.features.deployments.mesh.kinship_gossip import KinshipGossip
 
         return KinshipGossip(settings.mesh_pace)
-    from vgd_kernel.services.mesh.gossip import NoGossip
+    from vgd_kernel.features.deployments.mesh.gossip import NoGossip
 
     logger.info("kinship is not installed, so this member probes each of the others itself")
     return NoGossip()

@@ -18,15 +18,20 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from vgd_kernel.features.deployments.mesh.connection import MeshStream, PeerClient, answer_requests
+from vgd_kernel.features.deployments.mesh.discovery import Discovery
+from vgd_kernel.features.deployments.mesh.gossip import Gossip, Rumor
+from vgd_kernel.features.deployments.mesh.listener import Listener
+from vgd_kernel.features.deployments.mesh.paths import DIAL_LIMIT_S, Paths, RelayDetour
+from vgd_kernel.features.deployments.mesh.roster import GossipKey, Greeting, Member, Roster, id_of
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.cluster.card import PROTOCOL
-from vgd_kernel.services.mesh.config import DEFAULT_PORT, MeshSettings, join_address, own_address
-from vgd_kernel.services.mesh.connection import MeshStream, PeerClient, answer_requests
-from vgd_kernel.services.mesh.gossip import Gossip, Rumor
-from vgd_kernel.services.mesh.listener import Listener
-from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, Paths, RelayDetour
-from vgd_kernel.services.mesh.roster import GossipKey, Greeting, Member, Roster, id_of
-from vgd_kernel.services.mesh.scout import Discovery
+from vgd_kernel.services.cluster.mesh_config import (
+    DEFAULT_PORT,
+    MeshSettings,
+    join_address,
+    own_address,
+)
 from vgd_kernel.services.security.certificates import number_of
 from vgd_kernel.services.security.names import Peer, Role
 from vgd_kernel.system.tasks import TaskSet

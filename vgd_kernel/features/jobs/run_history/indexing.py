@@ -10,6 +10,7 @@ item each, with ``number``, ``time``, ``sender``, ``port``, ``rows`` and ``omitt
 from __future__ import annotations
 
 import hashlib
+import re
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -26,13 +27,13 @@ from vgd_kernel.engine.node_recorder import (
     Sample,
     shortened,
 )
+from vgd_kernel.features.jobs.run_history.graph import Graph
+from vgd_kernel.features.jobs.run_history.values import digest_of, encode, pack
 from vgd_kernel.model.deferred import Deferred
+from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.events import StatusChanged, shown_status
 from vgd_kernel.model.secrecy import redact
 from vgd_kernel.model.serialise import to_jsonable, to_line
-from vgd_kernel.services.history.bad_rows import quoted_rows, with_rows
-from vgd_kernel.services.history.graph import Graph
-from vgd_kernel.services.history.values import digest_of, encode, pack
 
 Json = dict[str, Any]
 
@@ -339,3 +340,51 @@ def _failed_samples(record: NodeRecord) -> list[Sample]:
 def _text(text: str, limit: int = _MAX_TEXT) -> str:
     text = redact(text)
     return text if len(text) <= limit else text[:limit] + "…"
+
+
+MAX_ROWS = 20
+
+_QUOTED = re.compile(r"""(?<!\w)(?:'([^'\n]{1,200})'|"([^"\n]{1,200})")""")
+
+
+def quoted_rows(text: str, payload: Any) -> BadRows | None:
+    """Return the rows with a cell that an error message quotes, for errors that carry no rows.
+
+    Python, pandas and databases all quote the value that they refuse, as in "could not convert
+    string to float: 'n/a'".
+    """
+    values = [single or double for single, double in _QUOTED.findall(text)][:5]
+    is_rows = isinstance(payload, list) and payload and all(type(row) is dict for row in payload)
+    if not values or not (is_rows or type(payload).__name__ == "DataFrame"):
+        return None
+    try:
+        import pandas
+    except ImportError:
+        return None
+    table = pandas.DataFrame(payload) if is_rows else payload
+    if not isinstance(table, pandas.DataFrame):
+        return None
+    if table.index.dtype.kind not in "iu":
+        table = table.reset_index(drop=True)
+    for value in (value for value in values if value not in table.columns):
+        for position, dtype in enumerate(table.dtypes):
+            if dtype.kind in "OU":
+                try:
+                    rows = table[table.iloc[:, position].isin([value]).to_numpy()]
+                except (TypeError, ValueError):
+                    continue
+                if len(rows):
+                    return BadRows(rows.head(MAX_ROWS), str(table.columns[position]), len(rows))
+    return None
+
+
+def with_rows(sample: Any, rows: Any) -> Any:
+    """Return a table sample, followed by those of the given rows that it does not contain."""
+    import pandas
+
+    if isinstance(sample, list):
+        return sample + rows[rows.index >= len(sample)].to_dict("records")
+    if not isinstance(sample, pandas.DataFrame) or not sample.columns.is_unique:
+        return sample
+    missing = rows[~rows.index.isin(sample.index)]
+    return pandas.concat([sample, missing.reindex(columns=sample.columns)])

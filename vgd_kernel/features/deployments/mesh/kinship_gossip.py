@@ -12,8 +12,8 @@ from typing import Any, cast
 
 import kinship
 
-from vgd_kernel.services.mesh.config import Pace, join_address, split_address
-from vgd_kernel.services.mesh.gossip import Rumor, State
+from vgd_kernel.features.deployments.mesh.gossip import Rumor, State
+from vgd_kernel.services.cluster.mesh_config import Pace, join_address, split_address
 
 PACES: Mapping[Pace, Mapping[str, Any]] = {
     # A suspicion lasts 4 probes if others confirm it, and 12 otherwise (Lifeguard, IV-B).

@@ -16,7 +16,7 @@ from statistics import median
 
 import msgspec
 
-from vgd_kernel.services.mesh.gossip import Rumor, State
+from vgd_kernel.features.deployments.mesh.gossip import Rumor, State
 from vgd_kernel.services.security.names import Role
 
 RING_NEIGHBORS = 3

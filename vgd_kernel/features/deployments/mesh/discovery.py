@@ -17,16 +17,16 @@ from typing import TYPE_CHECKING, Any
 
 from cryptography.hazmat.primitives.hashes import SHA256
 
+from vgd_kernel.features.deployments.mesh.gossip import Gossip, Rumor
+from vgd_kernel.features.deployments.mesh.paths import DIAL_LIMIT_S, WrongPeerError
+from vgd_kernel.features.deployments.mesh.roster import Member
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.mesh.config import MeshSettings, join_address
-from vgd_kernel.services.mesh.gossip import Gossip, Rumor
-from vgd_kernel.services.mesh.paths import DIAL_LIMIT_S, WrongPeerError
-from vgd_kernel.services.mesh.roster import Member
+from vgd_kernel.services.cluster.mesh_config import MeshSettings, join_address
 from vgd_kernel.system.files import write_private
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
-    from vgd_kernel.services.mesh.node import Mesh
+    from vgd_kernel.features.deployments.mesh.node import Mesh
 
 ROUND_S = 1.0
 """How often neighbours are probed, and a direct path is tried in place of a relayed one."""
@@ -114,7 +114,7 @@ class Discovery:
             await self._tasks.close()
 
     async def _announce(self, host: str, door_port: int) -> None:
-        from vgd_kernel.services.mesh.mdns import announced
+        from vgd_kernel.features.deployments.mesh.mdns import announced
 
         mesh = self._mesh
         try:

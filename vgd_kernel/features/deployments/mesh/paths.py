@@ -18,11 +18,11 @@ from collections.abc import Awaitable, Callable, Collection
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, Protocol
 
+from vgd_kernel.features.deployments.mesh.connection import MeshStream, PeerClient, splice
+from vgd_kernel.features.deployments.mesh.listener import Listener, adopt
+from vgd_kernel.features.deployments.mesh.roster import Member, Roster
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.mesh.config import split_address
-from vgd_kernel.services.mesh.connection import MeshStream, PeerClient, splice
-from vgd_kernel.services.mesh.listener import Listener, adopt
-from vgd_kernel.services.mesh.roster import Member, Roster
+from vgd_kernel.services.cluster.mesh_config import split_address
 from vgd_kernel.services.security.reasons import tls_reason
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.tasks import TaskSet

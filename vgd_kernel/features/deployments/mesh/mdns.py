@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable
 from zeroconf import DNSQuestionType, IPVersion, ServiceStateChange, Zeroconf
 from zeroconf.asyncio import AsyncServiceBrowser, AsyncServiceInfo, AsyncZeroconf
 
-from vgd_kernel.services.mesh.config import join_address
+from vgd_kernel.services.cluster.mesh_config import join_address
 from vgd_kernel.system.tasks import TaskSet
 
 SERVICE = "_vgd._tcp.local."

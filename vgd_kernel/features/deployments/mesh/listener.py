@@ -12,7 +12,7 @@ import socket
 import ssl
 from collections.abc import Awaitable, Callable
 
-from vgd_kernel.services.mesh.connection import MeshStream
+from vgd_kernel.features.deployments.mesh.connection import MeshStream
 from vgd_kernel.system.selector import selector_of
 from vgd_kernel.system.tasks import TaskSet
 

@@ -22,14 +22,20 @@ from typing import Any
 
 from vgd_kernel.engine import NodeCounters, Run, RunOptions
 from vgd_kernel.engine.node_recorder import NodeRecorder, RunRecord
+from vgd_kernel.features.jobs.run_history.graph import Graph, storable
+from vgd_kernel.features.jobs.run_history.indexing import Indexer, RunState
+from vgd_kernel.features.jobs.run_history.stored import (
+    INDEX,
+    REACHED,
+    VALUE_SUFFIX,
+    StoredRun,
+    value_names,
+)
+from vgd_kernel.features.jobs.run_history.values import HistoryError, encode, pack
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.history import HistoryLimits, history_limits
 from vgd_kernel.model.people import DURABLE_PREFIX
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.services.history.graph import Graph, storable
-from vgd_kernel.services.history.indexing import Indexer, RunState
-from vgd_kernel.services.history.stored import INDEX, REACHED, VALUE_SUFFIX, StoredRun, value_names
-from vgd_kernel.services.history.values import HistoryError, encode, pack
 from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.system.files import write_whole
 
