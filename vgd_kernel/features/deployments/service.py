@@ -134,12 +134,12 @@ class Deployments:
         self._clock = clock
         self._journals = Journals(store, size=journal_size)
         self._watchers = Watchers(self._watch_changed)
-        self._catalogue = Catalog(store)
+        self._catalog = Catalog(store)
         self._tasks = TaskSet("deployments")
         self._cluster_started = False
         self.controller = Controller(
             store,
-            self._catalogue,
+            self._catalog,
             self._journals,
             silent_after_s=settings.silent_after_s,
             busy_limit_s=settings.busy_limit_s,
@@ -155,16 +155,16 @@ class Deployments:
         )
         access = access or Access(SandboxSettings(), self.root, SandboxSite())
         self.sandboxes = DeploymentSandboxes(store, access)
-        self._catalogue.describe_sandbox = self.sandboxes.describe
-        self._catalogue.types_of = lambda revision: self.sandboxes.types_of(revision, self.root)
-        self.controller.types_of = self._catalogue.types_of
+        self._catalog.describe_sandbox = self.sandboxes.describe
+        self._catalog.types_of = lambda revision: self.sandboxes.types_of(revision, self.root)
+        self.controller.types_of = self._catalog.types_of
         self.controller.confine = self.sandboxes.for_worker
         cache = cache or Cache(store.folder / "python-cache", EnvironmentSettings())
         self.controller.bundling = BundleManager(store, cache)
-        self._router = ReplicaRouter(self._catalogue, self.controller)
-        self.gateway = Gateway(self._catalogue, self.controller, self.revision)
+        self._router = ReplicaRouter(self._catalog, self.controller)
+        self.gateway = Gateway(self._catalog, self.controller, self.revision)
         self.gateway.on_change = self._post_state
-        self.rollouts = Rollouts(store, self._catalogue, self.controller, self._journals, clock)
+        self.rollouts = Rollouts(store, self._catalog, self.controller, self._journals, clock)
         self.rollouts.arrange, self.rollouts.show = self._changed, self._post_state
         self.rollouts.server_faults = lambda name: self.gateway.describe(name).faults
         self.remarks: dict[str, Callable[[str], Any]] = {
@@ -176,8 +176,8 @@ class Deployments:
     async def start(self) -> None:
         """Load the stored deployments; workers start only if one of them should run."""
         await self.rollouts.load()
-        await self._catalogue.load()
-        specs = [self._catalogue.get(name) for name in self._catalogue]
+        await self._catalog.load()
+        specs = [self._catalog.get(name) for name in self._catalog]
         for spec in specs:
             await self._journals.open(spec.row.name)
         await self.controller.start(specs)
@@ -221,7 +221,7 @@ class Deployments:
         self._post_frames(name, self._group_frames.pop(name))
 
     def _post_frames(self, name: str, frames: list[tuple[str, Frame]]) -> None:
-        if name in self._catalogue:
+        if name in self._catalog:
             self._watchers.post(name, self._router.frame(name, frames))
 
     def _show(self, name: str) -> None:
@@ -232,11 +232,11 @@ class Deployments:
             self._watch_changed(name, True)
 
     def _post_state(self, name: str) -> None:
-        if name in self._catalogue and self._watchers.watched(name):
+        if name in self._catalog and self._watchers.watched(name):
             self._watchers.post(name, state_frame(self.describe(name)))
 
     def _watch_changed(self, name: str, on: bool) -> None:
-        if name in self._catalogue:
+        if name in self._catalog:
             self._tasks.spawn(self._router.watch(name, on=on))
 
     # -- changes -------------------------------------------------------------------------------
@@ -306,8 +306,8 @@ class Deployments:
             choice = await self.sandbox_choice(name, sandbox, grants, is_guest=bool(is_guest))
             if is_guest and (choice.enabled or self.sandboxes.access.is_required("deployments")):
                 origin = None
-            if name in self._catalogue:
-                last = await self.revision(name, self._catalogue.get(name).row.revision)
+            if name in self._catalog:
+                last = await self.revision(name, self._catalog.get(name).row.revision)
                 placement = last.placement if placement is None else placement
                 environment = last.environment if environment is None else environment
                 origin = last.origin if origin is None else origin.after(last.origin)
@@ -336,8 +336,8 @@ class Deployments:
                 await asyncio.to_thread(self.sandboxes.choose, name, before)
                 raise
             # beside a canary, the old revision only gets the nodes that divide the messages
-            changed = await self._changed(name, "nodes" if name in self._catalogue.splits else kind)
-            if is_changed and (name in self._catalogue.splits or name in self._catalogue.stagings):
+            changed = await self._changed(name, "nodes" if name in self._catalog.splits else kind)
+            if is_changed and (name in self._catalog.splits or name in self._catalog.stagings):
                 await self._restart(name)
             changed = self._with_warnings(name, changed, *self._value_warnings(draft, named))
             if note:
@@ -374,7 +374,7 @@ class Deployments:
             )
 
     def _group(self, name: str) -> ReplicaSet:
-        self._catalogue.get(name)
+        self._catalog.get(name)
         item = self.controller.machine.items.get(name)
         if item is None or not item.group_parts:
             raise FlowError(_no_group(name))
@@ -401,7 +401,7 @@ class Deployments:
         if not (named := sorted({device for device, values in changes if values != {}})):
             raise FlowError("There is nothing to change. Specify a variable or a secret.")
         async with self.rollouts.changing(name):
-            row = self._catalogue.get(name).row
+            row = self._catalog.get(name).row
             if row.desired != "running":
                 raise DeploymentStateError(
                     f'"{name}" is stopped, and a new revision would start it. Start it first, or '
@@ -413,7 +413,7 @@ class Deployments:
                 last.origin.dated(last.created),
             )
             draft = replace(last, devices=devices, owner=owner, origin=origin)
-            if staging := self._catalogue.stagings.get(name):
+            if staging := self._catalog.stagings.get(name):
                 old = (await self.revision(name, staging.base)).devices
                 values = {staging.base: old.changed(environment, secrets), last.number: devices}
                 await self.rollouts.amend(name, values, named)
@@ -451,7 +451,7 @@ class Deployments:
             FlowError: The change is not allowed.
         """
         choice = SandboxChoice()
-        if name in self._catalogue:
+        if name in self._catalog:
             choice = await asyncio.to_thread(self.sandboxes.choice, name)
         access = self.sandboxes.access
         return access.changed("deployments", choice, enabled, grants, is_guest=is_guest)
@@ -465,22 +465,22 @@ class Deployments:
             FlowError: The change is not allowed.
         """
         async with self.rollouts.changing(name):
-            self._catalogue.get(name)
+            self._catalog.get(name)
             choice = await self.sandbox_choice(name, enabled, grants)
             if await asyncio.to_thread(self.sandboxes.choose, name, choice):
-                await self._catalogue.refresh(name)
+                await self._catalog.refresh(name)
                 await self._restart(name)
-            return dict(self._catalogue.get(name).sandbox)
+            return dict(self._catalog.get(name).sandbox)
 
     async def _restart(self, name: str) -> None:
         item = self.controller.machine.items.get(name)
-        if item is not None and self._catalogue.get(name).row.desired == "running":
+        if item is not None and self._catalog.get(name).row.desired == "running":
             self.journal(name).note("Restarting because its sandbox has changed.")
             for copy in list(item.wanted()):
                 await self.controller.post(Restart(copy.id)).wait()
 
     def _with_warnings(self, name: str, deployment: dict[str, Any], *more: str) -> dict[str, Any]:
-        warnings = [*(self._catalogue.warnings(name) if name in self._catalogue else ()), *more]
+        warnings = [*(self._catalog.warnings(name) if name in self._catalog else ()), *more]
         for text in warnings:
             self.journal(name).note(text, level="warn")
         return {**deployment, "warnings": warnings} if warnings else deployment
@@ -526,9 +526,9 @@ class Deployments:
         changed = await asyncio.to_thread(update)
         for name, revisions in changed.items():
             async with self.rollouts.changing(name):
-                if name not in self._catalogue:
+                if name not in self._catalog:
                     continue
-                await self._catalogue.refresh(name)
+                await self._catalog.refresh(name)
                 item = self.controller.machine.items.get(name)
                 copies = [] if item is None else list(item.wanted())
                 moved = [c.id for c in copies if not {c.runs, c.ordered}.isdisjoint(revisions)]
@@ -540,7 +540,7 @@ class Deployments:
 
     async def _check_placement(self, revision: Revision) -> int:
         name = revision.deployment
-        scaled = self._catalogue.get(name).row.replicas if name in self._catalogue else {}
+        scaled = self._catalog.get(name).row.replicas if name in self._catalog else {}
         return await asyncio.to_thread(check_placement, revision.flow, revision.placement, scaled)
 
     async def end_rollout(self, name: str, *, keep: bool, owner: str = "") -> dict[str, Any]:
@@ -549,14 +549,14 @@ class Deployments:
         Raises:
             DeploymentStateError: None is in progress.
         """
-        self._catalogue.get(name)
+        self._catalog.get(name)
         async with self.rollouts.changing(name):
             await self.rollouts.end(name, keep=keep, who=owner)
             return self.describe(name)
 
     async def set_desired(self, name: str, *, running: bool) -> dict[str, Any]:
         """Start or stop a deployment; a rollout is paused while it is stopped."""
-        spec = self._catalogue.get(name)
+        spec = self._catalog.get(name)
         if running and spec.row.desired != "running":
             self.admit(name, sum(part.placement.replicas for part in spec.parts), True)
         async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
@@ -585,7 +585,7 @@ class Deployments:
         Raises:
             FlowError: The partition does not exist, or the count is invalid.
         """
-        spec = self._catalogue.get(name)
+        spec = self._catalog.get(name)
         self.rollouts.refuse_during(name)
         names = [part.name for part in spec.parts]
         if partition not in names or not 1 <= replicas <= MAX_REPLICAS:
@@ -647,12 +647,12 @@ class Deployments:
 
     async def remove(self, name: str) -> None:
         """Stop a deployment, and delete it with its revisions and journal."""
-        self._catalogue.get(name)
+        self._catalog.get(name)
         async with self.rollouts.changing(name):
-            self._catalogue.get(name)
+            self._catalog.get(name)
             await asyncio.to_thread(self._store[DeploymentTable].remove, name)
             await asyncio.to_thread(self.sandboxes.choose, name, SandboxChoice())
-            self._catalogue.forget(name)
+            self._catalog.forget(name)
             self.rollouts.forget(name)
             self._router.forget(name)
             self._journals.forget(name)
@@ -661,7 +661,7 @@ class Deployments:
             await self.gateway.refresh(name)
 
     async def _changed(self, name: str, kind: DeployKind = "nodes") -> dict[str, Any]:
-        spec = await self._catalogue.refresh(name)
+        spec = await self._catalog.refresh(name)
         await self._journals.open(name)
         await self.gateway.refresh(name)
         row = spec.row
@@ -679,15 +679,15 @@ class Deployments:
 
     def all(self) -> list[dict[str, Any]]:
         """Return every deployment as JSON, by name."""
-        return [self.describe(name) for name in self._catalogue]
+        return [self.describe(name) for name in self._catalog]
 
     def is_wanted(self) -> bool:
         """Return whether any deployment should be running."""
-        return any(self._catalogue.get(name).row.desired == "running" for name in self._catalogue)
+        return any(self._catalog.get(name).row.desired == "running" for name in self._catalog)
 
     def describe(self, name: str) -> dict[str, Any]:
         """Return one deployment as JSON; raise `UnknownDeploymentError` if it does not exist."""
-        spec = self._catalogue.get(name)
+        spec = self._catalog.get(name)
         controller, http = self.controller, self.gateway.describe(name)
         waiting = controller.backlogs.faults(name)
         faults = [*http.faults, *waiting, *controller.table_faults(spec)]
@@ -732,16 +732,16 @@ class Deployments:
 
     def homes(self, name: str) -> dict[str, list[str]]:
         """Return each node's partitions by ID (empty with one), or raise for an unknown name."""
-        return {node: list(parts) for node, parts in self._catalogue.get(name).homes.items()}
+        return {node: list(parts) for node, parts in self._catalog.get(name).homes.items()}
 
     async def revisions(self, name: str) -> list[Revision]:
         """Return the revisions of a deployment, oldest first."""
-        self._catalogue.get(name)
+        self._catalog.get(name)
         return await asyncio.to_thread(self._store[DeploymentTable].revisions, name)
 
     async def revision(self, name: str, number: int) -> Revision:
         """Return one revision; raise `UnknownDeploymentError` if it does not exist."""
-        newest = self._catalogue.get(name).row.revision
+        newest = self._catalog.get(name).row.revision
         revision = await asyncio.to_thread(self._store[DeploymentTable].revision, name, number)
         if revision is None:
             raise UnknownDeploymentError(
@@ -757,10 +757,10 @@ class Deployments:
             UnknownNodeError: It has no such node.
             WorkerLostError: Its worker went away meanwhile.
         """
-        if self._catalogue.get(name).homes:  # which part has it?
+        if self._catalog.get(name).homes:  # which part has it?
             node = await self.node_id(name, node)
         if msg and (outdated := self._router.workers_without("send-to-button", name, node)):
-            revision = await self.revision(name, self._catalogue.get(name).row.revision)
+            revision = await self.revision(name, self._catalog.get(name).row.revision)
             if FlowDocument(revision.flow).find(node)["type"] == "read table":
                 raise DeploymentStateError(
                     f'Worker "{outdated[0]}" runs release 0.2.0, which drops messages sent to a '
@@ -786,14 +786,14 @@ class Deployments:
 
     def journal(self, name: str) -> Journal:
         """Return a deployment's messages and log lines, or raise `UnknownDeploymentError`."""
-        self._catalogue.get(name)
+        self._catalog.get(name)
         journal = self._journals.get(name)
         assert journal is not None, f"{name}: a known deployment has an open journal"
         return journal
 
     async def node_id(self, name: str, node: str) -> str:
         """Return the ID of a node that is given by ID or name, in the newest revision."""
-        revision = await self.revision(name, self._catalogue.get(name).row.revision)
+        revision = await self.revision(name, self._catalog.get(name).row.revision)
         return str(FlowDocument(revision.flow).find(node)["id"])
 
     @asynccontextmanager

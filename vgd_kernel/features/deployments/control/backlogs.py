@@ -90,7 +90,7 @@ class BacklogTracker:
 
     def __init__(
         self,
-        catalogue: Catalog,
+        catalog: Catalog,
         machine: PlacementMachine,
         journals: Journals,
         on_show: Callable[[str], None],
@@ -99,7 +99,7 @@ class BacklogTracker:
         self.dead_letters: Callable[[str, list[Json]], Awaitable[bool]] = _no_queue
         self.on_rewire: Callable[[str], None] = lambda name: None
         self.lost: Counter[str] = Counter()
-        self._catalogue = catalogue
+        self._catalog = catalog
         self._machine = machine
         self._journals = journals
         self._on_show = on_show
@@ -250,19 +250,19 @@ class BacklogTracker:
         names = {*self._shown, *self._losses, *(log.deployment for log in self._logs.values())}
         for name in names:
             faults = self.faults(name)
-            if faults != self._shown.pop(name, []) and name in self._catalogue:
+            if faults != self._shown.pop(name, []) and name in self._catalog:
                 self._on_show(name)
             if faults:
                 self._shown[name] = faults
 
     def _was_stopped(self, log: _Log) -> bool:
-        return self._catalogue.get(log.deployment).row.desired == "stopped"
+        return self._catalog.get(log.deployment).row.desired == "stopped"
 
     def _is_current(self, log: _Log) -> bool:
         """Return whether a log belongs to the deployment that now has its name."""
-        if log.deployment not in self._catalogue:
+        if log.deployment not in self._catalog:
             return False
-        return log.created in (None, self._catalogue.get(log.deployment).row.created)
+        return log.created in (None, self._catalog.get(log.deployment).row.created)
 
     def _backlogs(self) -> Iterator[tuple[str, _Log]]:
         """Yield the logs that must be delivered before their replica's new messages."""
@@ -273,7 +273,7 @@ class BacklogTracker:
 
     def _successor(self, log: _Log) -> Crossing | None:
         """Return the crossing of the newest revision that takes a log's messages."""
-        old, crossings = log.crossing, self._catalogue.get(log.deployment).crossings
+        old, crossings = log.crossing, self._catalog.get(log.deployment).crossings
         ends = old.source, old.port, old.targets
         moved = (new for new in crossings if (new.source, new.port, new.targets) == ends)
         return next((new for new in crossings if new.id == old.id), None) or next(moved, None)
@@ -296,13 +296,13 @@ class BacklogTracker:
             if not log.is_backlog:
                 continue
             if not self._is_current(log):
-                if log.deployment in self._removed or log.deployment in self._catalogue:
+                if log.deployment in self._removed or log.deployment in self._catalog:
                     orders["discard"].append(name)
             elif item is None:
                 continue
             elif (crossing := self._successor(log)) is not None:
                 copy = copy_id(log.deployment, crossing.origin, log.replica)
-                split = self._catalogue.get(log.deployment).split
+                split = self._catalog.get(log.deployment).split
                 peers = receivers_of(copy, item, crossing, self._machine.workers, split)
                 others = self._backlogs_for(log.deployment, log.replica, crossing.id)
                 is_next = all(other.epoch >= log.epoch for other in others)
@@ -317,7 +317,7 @@ class BacklogTracker:
     def amend(self, copy: str, wiring: Json) -> Json:
         """Return a wiring that waits for its replica's backlogs, and admits those for it."""
         name, replica = deployment_of(copy), replica_of(copy)
-        if name not in self._catalogue:
+        if name not in self._catalog:
             return wiring
         ways = []
         for out in wiring["out"]:
@@ -325,7 +325,7 @@ class BacklogTracker:
             ways.append({
                 **out,
                 "peers": [None] * len(out["peers"]) if before else out["peers"],
-                "created": self._catalogue.get(name).row.created,
+                "created": self._catalog.get(name).row.created,
                 "backlog_epoch": max((log.epoch for log in before), default=0),
             })  # fmt: skip
         workers = [log.worker for _, log in self._backlogs() if log.deployment == name]

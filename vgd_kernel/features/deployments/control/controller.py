@@ -115,7 +115,7 @@ class Controller:
     def __init__(
         self,
         store: Store,
-        catalogue: Catalog,
+        catalog: Catalog,
         journals: Journals,
         *,
         silent_after_s: float,
@@ -132,7 +132,7 @@ class Controller:
 
         Args:
             store: Persists placements.
-            catalogue: The deployments.
+            catalog: The deployments.
             journals: Receives the workers' log records.
             silent_after_s: A worker without a heartbeat for this long is lost.
             busy_limit_s: A worker whose event loop is blocked for this long is lost.
@@ -148,8 +148,8 @@ class Controller:
         self.links: dict[str, Link] = {}
         self.uplinks = Uplinks(self.links, self.see, silent_after_s)
         self._unreachable = UnreachableWorkers()
-        self.backlogs = BacklogTracker(catalogue, self.machine, journals, on_show)
-        self._wirer = WiringPublisher(catalogue, self.machine, self.links, self.backlogs)
+        self.backlogs = BacklogTracker(catalog, self.machine, journals, on_show)
+        self._wirer = WiringPublisher(catalog, self.machine, self.links, self.backlogs)
         self._store = store
         self._journals = journals
         self._silent_after_s = silent_after_s
@@ -173,7 +173,7 @@ class Controller:
         self.labeled: Callable[[WorkerCard], WorkerCard] = lambda card: card
         self.on_link: Callable[[str, Link | None], None] = lambda address, link: None
         self.on_routes: Callable[[str, dict[str, Any]], None] = lambda address, routes: None
-        self.types_of = catalogue.types_of
+        self.types_of = catalog.types_of
         self.confine: Callable[[Revision, list[Entry]], tuple[list[Entry], dict[str, Any]]]
         self.confine = lambda revision, entries: (entries, {})
         self.give: Callable[[Iterable[Entry]], list[Entry]] = list

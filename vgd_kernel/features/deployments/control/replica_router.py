@@ -41,8 +41,8 @@ _GATHERED = frozenset({"graph.threads", "person.questions"}) | {
 class ReplicaRouter:
     """Routes messages and queries to the right replicas, and merges their live frames."""
 
-    def __init__(self, catalogue: Catalog, controller: Controller) -> None:
-        self._catalogue = catalogue
+    def __init__(self, catalog: Catalog, controller: Controller) -> None:
+        self._catalog = catalog
         self._controller = controller
         self._mergers: defaultdict[str, FrameMerger] = defaultdict(FrameMerger)
         self._turn = itertools.count()
@@ -131,7 +131,7 @@ class ReplicaRouter:
             return frames[-1][1]
         merger = self._mergers[name]
         merger.keep(self._links(name))
-        return merger.frames(frames, self._catalogue.get(name).homes)
+        return merger.frames(frames, self._catalog.get(name).homes)
 
     async def watch(self, name: str, *, on: bool) -> None:
         """Turn the workers' live frames on or off."""
@@ -149,7 +149,7 @@ class ReplicaRouter:
         self._mergers.pop(name, None)
 
     def _is_single(self, name: str) -> bool:
-        parts = self._catalogue.get(name).parts
+        parts = self._catalog.get(name).parts
         return len(parts) == 1 and parts[0].placement.replicas == 1 and not parts[0].placement.each
 
     def _item(self, name: str) -> ReplicaSet | None:
@@ -170,7 +170,7 @@ class ReplicaRouter:
         Raises:
             DeploymentStateError: There is none.
         """
-        spec = self._catalogue.get(name)
+        spec = self._catalog.get(name)
         homes = spec.homes.get(node, ())
         copies = {
             copy: link

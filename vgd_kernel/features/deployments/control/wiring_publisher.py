@@ -28,12 +28,12 @@ class WiringPublisher:
 
     def __init__(
         self,
-        catalogue: Catalog,
+        catalog: Catalog,
         machine: PlacementMachine,
         links: Mapping[str, Link],
         backlogs: BacklogTracker,
     ) -> None:
-        self._catalogue = catalogue
+        self._catalog = catalog
         self._machine = machine
         self._links = links
         self._sent: dict[tuple[str, bool], tuple[int, Any]] = {}  # epoch and wiring
@@ -41,22 +41,22 @@ class WiringPublisher:
         self._waiting: set[str] = set()
         self._tasks = TaskSet("wirer")
         self._backlogs = backlogs
-        catalogue.on_split = backlogs.on_rewire = self.changed
+        catalog.on_split = backlogs.on_rewire = self.changed
 
     def partition(self, revision: Revision, name: str) -> tuple[list[Entry], tuple[Crossing, ...]]:
         """Return the flow of a partition and all crossings; see `Catalog.partition`."""
-        return self._catalogue.partition(revision, name)
+        return self._catalog.partition(revision, name)
 
     def at_start(self, copy: str, crossings: Iterable[Crossing]) -> dict[str, Any]:
         """Return the wiring for a start order. The replica's messages wait until `changed`."""
         name = deployment_of(copy)
-        item, split = self._machine.items[name], self._catalogue.splits.get(name)
+        item, split = self._machine.items[name], self._catalog.splits.get(name)
         wiring = wiring_of(copy, item, crossings, self._machine.workers, split)
         return without_peers(self._backlogs.amend(copy, wiring))
 
     def changed(self, name: str) -> None:
         """Schedule an update for the replicas of a deployment whose wiring has changed."""
-        if name not in self._catalogue or not self._catalogue.get(name).crossings:
+        if name not in self._catalog or not self._catalog.get(name).crossings:
             return
         if name not in self._waiting:
             self._waiting.add(name)
@@ -66,12 +66,12 @@ class WiringPublisher:
         async with self._locks[name]:
             self._waiting.discard(name)
             item = self._machine.items.get(name)
-            if item is None or name not in self._catalogue:
+            if item is None or name not in self._catalog:
                 return
             copies = list(item.wanted())
             if any(copy.phase == "settling" for copy in copies):
                 return  # running replicas keep their wiring until all are found
-            spec = self._catalogue.get(name)
+            spec = self._catalog.get(name)
             by_part: dict[str, dict[str, Any]] = {}  # the instances of a part have the same wires
 
             def wiring_for(copy: Copy) -> dict[str, Any]:

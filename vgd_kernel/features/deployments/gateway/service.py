@@ -101,12 +101,12 @@ class Gateway:
 
     def __init__(
         self,
-        catalogue: Catalog,
+        catalog: Catalog,
         controller: Controller,
         revision: Callable[[str, int], Awaitable[Revision]],
     ) -> None:
         self.on_change: Callable[[str], None] = lambda name: None
-        self._catalogue = catalogue
+        self._catalog = catalog
         self._controller = controller
         self._revision = revision
         self._ports: Ports | None = None
@@ -131,7 +131,7 @@ class Gateway:
         await ports.load()
         self._root = root_of(ports.settings)
         equip(self._routes, ports.settings)
-        for name in list(self._catalogue):
+        for name in list(self._catalog):
             await self._read(name)
         if ports.is_new:
             ports.state.is_inherited = any(self._declared.values())
@@ -197,12 +197,12 @@ class Gateway:
         await self._settle()
 
     async def _read(self, name: str) -> None:
-        if name in self._catalogue:
-            revision = await self._revision(name, self._catalogue.get(name).row.revision)
+        if name in self._catalog:
+            revision = await self._revision(name, self._catalog.get(name).row.revision)
             self._declared[name] = await self._routes_of(revision)
             if not self._declared[name]:
                 self._shown.setdefault(name, Addresses())
-        if name not in self._catalogue:
+        if name not in self._catalog:
             for mapping in (self._declared, self._turns, self._shown):
                 mapping.pop(name, None)
 
@@ -323,7 +323,7 @@ class Gateway:
         """Return the declared routes, corrected by what the workers report."""
         copies, declared = self._copies(name), {r.claim: r for r in self._declared[name]}
         served = {claim: copy for copy in copies for claim in self._served(copy)}
-        row, item = self._catalogue.get(name).row, self._controller.machine.items.get(name)
+        row, item = self._catalog.get(name).row, self._controller.machine.items.get(name)
         is_current = item is not None and item.revision == row.revision
         is_reported = is_current and all(
             copy.phase == "running"
@@ -356,7 +356,7 @@ class Gateway:
         return [
             name
             for name, routes in self._declared.items()
-            if (routes or name in serving) and name in self._catalogue
+            if (routes or name in serving) and name in self._catalog
         ]
 
     async def _settle(self) -> None:
@@ -369,7 +369,7 @@ class Gateway:
 
         def seniority(name: str) -> tuple[bool, float]:  # for deployments of earlier releases
             is_elsewhere = any(route.labels for route in self._declared[name])
-            return is_elsewhere, self._catalogue.get(name).row.created
+            return is_elsewhere, self._catalog.get(name).row.created
 
         names = sorted(self._with_routes(), key=seniority)
         ports = self._ports

@@ -115,14 +115,14 @@ class Rollouts:
     def __init__(
         self,
         store: Store,
-        catalogue: Catalog,
+        catalog: Catalog,
         controller: Controller,
         journals: Journals,
         clock: Callable[[], float],
     ) -> None:
         """Work with the parts of `Deployments`; ``clock`` gives wall-clock seconds."""
         self._store = store
-        self._catalogue = catalogue
+        self._catalog = catalog
         self._controller = controller
         self._journals = journals
         self._clock = clock
@@ -162,7 +162,7 @@ class Rollouts:
         Raises:
             UnknownDeploymentError: There is none.
         """
-        self._catalogue.get(name)
+        self._catalog.get(name)
         return self._history.to_json(name, days)
 
     def overview(self, days: float = 30.0) -> dict[str, Any]:
@@ -184,9 +184,9 @@ class Rollouts:
     def notice(self, name: str) -> None:
         """Record a deployment's status. Call it whenever that may have changed."""
         item, outcome = self._controller.machine.items.get(name), self.outcome(name)
-        if item is None or outcome is None or name not in self._catalogue:
+        if item is None or outcome is None or name not in self._catalog:
             return
-        has_canary = self._catalogue.get(name).split is not None
+        has_canary = self._catalog.get(name).split is not None
         copies = [copy for copy in item.wanted() if not (has_canary and is_canary(copy.id))]
         number = outcome.revision
         # a revision that some device runs has not failed because another cannot
@@ -222,7 +222,7 @@ class Rollouts:
             monitor.checks = []
         self._history.watch(
             name,
-            is_wanted=self._catalogue.get(name).row.desired == "running",
+            is_wanted=self._catalog.get(name).row.desired == "running",
             is_up=is_up,
             is_degraded=is_running and not has_no_failure,
             has_failed=failed is not None,
@@ -255,9 +255,9 @@ class Rollouts:
         monitor = self._monitor(name)
         monitor.looked_s = time.monotonic()
         goals = await self._goals(name, outcome.revision)
-        if name not in self._catalogue:
+        if name not in self._catalog:
             return
-        reading = await monitor.readings.read(self._catalogue.get(name), goals, is_routine=True)
+        reading = await monitor.readings.read(self._catalog.get(name), goals, is_routine=True)
         if reading.stable is None or self.outcome(name) is not outcome:
             return
         before = self.health(name)["state"]
@@ -472,7 +472,7 @@ class Rollouts:
     async def _begin(self, new: Revision, plan: RolloutPlan) -> RolloutState:
         """Create the rollout state for a revision that is about to be added."""
         name = new.deployment
-        spec, item = self._catalogue.get(name), self._controller.machine.items.get(name)
+        spec, item = self._catalog.get(name), self._controller.machine.items.get(name)
         copies = list(item.wanted()) if item is not None else []
         # the newest revision may have been refused, leaving an older one running
         base = min((c.runs for c in copies if c.phase == "running"), default=spec.row.revision)
@@ -538,7 +538,7 @@ class Rollouts:
 
     async def _step(self, outcome: Outcome, course: RolloutState) -> None:
         name = outcome.flow
-        monitor, spec = self._monitor(name), self._catalogue.get(name)
+        monitor, spec = self._monitor(name), self._catalog.get(name)
         now_s = time.monotonic()
         passed_s, monitor.looked_s = min(now_s - monitor.looked_s, MAX_STEP_S), now_s
         item = self._controller.machine.items.get(name)
@@ -586,7 +586,7 @@ class Rollouts:
 
     async def _commit(self, outcome: Outcome, before: RolloutState, course: RolloutState) -> None:
         name = outcome.flow
-        is_stopped = self._catalogue.get(name).row.desired != "running"
+        is_stopped = self._catalog.get(name).row.desired != "running"
         if is_stopped and course.ruling != "judging":
             course.phase = "over"  # there are no messages to hand over
         fields: dict[str, Any] = {"course": course, "checks": course.checks}
@@ -594,8 +594,8 @@ class Rollouts:
             text = course.verdict_text(outcome.revision)
             fields |= {"verdict": course.ruling, "text": text, "ended": self._clock()}
         split = split_of(course, outcome.revision)
-        has_moved = split != self._catalogue.splits.get(name)
-        has_moved |= staging_of(course) != self._catalogue.stagings.get(name)
+        has_moved = split != self._catalog.splits.get(name)
+        has_moved |= staging_of(course) != self._catalog.stagings.get(name)
         beats = (int(each.judged_s / WRITE_STATE_EVERY_S) for each in (before, course))
         is_news = (course.phase, course.ruling) != (before.phase, before.ruling)
         if is_news or has_moved or len(set(beats)) > 1:
@@ -638,8 +638,8 @@ class Rollouts:
             self._history.end_failed(outcome)
         if course.note:
             outcome.text += f" {course.note}"
-        self._catalogue.splits.pop(name, None)
-        self._catalogue.stagings.pop(name, None)
+        self._catalog.splits.pop(name, None)
+        self._catalog.stagings.pop(name, None)
         try:
             if course.goes_back and is_stopped:
                 set_desired = self._store[DeploymentTable].set_desired
@@ -659,10 +659,10 @@ class Rollouts:
     def _update_catalog(self, outcome: Outcome) -> None:
         """Update the catalog with a deployment's canary split or wave staging."""
         if staging := staging_of(outcome.course):
-            self._catalogue.stagings[outcome.flow] = staging
+            self._catalog.stagings[outcome.flow] = staging
         else:
-            self._catalogue.stagings.pop(outcome.flow, None)
+            self._catalog.stagings.pop(outcome.flow, None)
         if split := split_of(outcome.course, outcome.revision):
-            self._catalogue.splits[outcome.flow] = split
+            self._catalog.splits[outcome.flow] = split
         else:
-            self._catalogue.splits.pop(outcome.flow, None)
+            self._catalog.splits.pop(outcome.flow, None)
