@@ -1,0 +1,1 @@
+"""Metadata of node types: names, labels, port types, the palette and community nodes."""

@@ -1,0 +1,1 @@
+"""Conversions between a flow and other formats: SVG, Python scripts, notebooks and snippets."""

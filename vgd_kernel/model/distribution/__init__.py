@@ -1,0 +1,1 @@
+"""Running one flow on several workers or processes: placement, partitions and their wires."""

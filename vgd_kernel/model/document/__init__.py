@@ -1,0 +1,1 @@
+"""Functions on flow documents: formatting, wiring, subflows, pins and the ``vgd`` settings."""

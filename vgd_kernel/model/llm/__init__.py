@@ -1,0 +1,1 @@
+"""Building blocks of language model nodes: tools, schemas, streamed answers and approvals."""

@@ -1,0 +1,1 @@
+"""Support for users' Python code: signatures, static analysis, results and environments."""

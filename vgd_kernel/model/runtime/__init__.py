@@ -1,0 +1,1 @@
+"""The parts of a run that nodes use besides `Context`: folders, stores, hooks and circuits."""

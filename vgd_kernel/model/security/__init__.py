@@ -1,0 +1,1 @@
+"""Sandbox policies, the guard for paths and hosts, credentials, and redaction of secrets."""

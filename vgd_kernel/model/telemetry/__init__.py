@@ -1,0 +1,1 @@
+"""The data that a run reports: events, faults, metrics and traces."""

@@ -1,0 +1,1 @@
+"""Parsing and formatting of durations, sizes and cron expressions, and trends over time."""

@@ -1,0 +1,1 @@
+"""Functions on message values: property paths, typed inputs, JSON and previews."""
