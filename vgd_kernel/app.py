@@ -15,9 +15,9 @@ from vgd_kernel.equipment import deployment_services as deployment_services
 from vgd_kernel.equipment import make_services as make_services
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.feature import parts
+from vgd_kernel.model.checks.validation import check, refuse
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem, VgdError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.graph import check, refuse
 from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.services.confinement.config import Place
 from vgd_kernel.services.confinement.entries import asked_by, confined

@@ -13,15 +13,15 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.feature import parts
-from vgd_kernel.model.confinement import Policy, Sandboxes, listed
-from vgd_kernel.model.javascript_companion import Sidecars
+from vgd_kernel.model.js.sidecar import Sidecars
+from vgd_kernel.model.runtime.notebook_variables import Variables
+from vgd_kernel.model.security.confinement import Policy, Sandboxes, listed
 from vgd_kernel.model.services import (
     FlowLimits,
     HeavyWork,
     JavaScriptFactory,
     Workplaces,
 )
-from vgd_kernel.model.variables import Variables
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pool import Pool

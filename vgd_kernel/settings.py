@@ -18,8 +18,8 @@ from pydantic import BaseModel, ConfigDict, Field, SecretStr, ValidationError, c
 
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.feature import parts, unique
-from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import PlatformError, wanted
+from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.confinement.config import SandboxSettings

@@ -22,8 +22,8 @@ from vgd_kernel.model.errors import (
     VgdError,
 )
 from vgd_kernel.model.rights import PERMISSIONS
-from vgd_kernel.model.times import parse_duration
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.units.times import parse_duration
+from vgd_kernel.model.values.well_formed import well_formed
 from vgd_server.forwarding import ROOT_HEADER
 from vgd_server.hooks import hooks
 from vgd_server.people import has_token, person_of

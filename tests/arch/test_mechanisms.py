@@ -26,7 +26,7 @@ MECHANISMS = [
         "model.times",
         r'"(h|hr|hours?)": 3_?600\b|\(3_?600, "h|\("h(ours?)?", 3_?600',
         # Node-RED's fields have a fixed choice of units; InfluxDB's are precisions in nanoseconds
-        ("model/times.py", "function/delay.py", "function/trigger.py", "influx.py"),
+        ("model/units/times.py", "function/delay.py", "function/trigger.py", "influx.py"),
     ),
     (
         "system.process",

@@ -8,7 +8,7 @@ from nodered.python_bodies import BODIES, in_python, with_python
 from nodered.rows import Results, Row, put_table, row, table
 
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.graph import check
+from vgd_kernel.model.checks.validation import check
 
 MACHINE = {"cpu": "C", "cores": 2, "python": "3.11", "node": "24", "node_red": "5.0.7"}
 MACHINE |= {"commit": "abc"}

@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel.model import UNDEFINED, FlowDocument
-from vgd_kernel.model.expand import expand
+from vgd_kernel.model.document.expand import expand
 
 pytestmark = pytest.mark.asyncio
 

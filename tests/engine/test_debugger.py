@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from vgd_kernel.model.errors import ExpressionError, UnknownNodeError
-from vgd_kernel.model.events import BreakpointHit, to_records
+from vgd_kernel.model.telemetry.events import BreakpointHit, to_records
 from vgd_kernel.testing import VirtualClock
 
 pytestmark = pytest.mark.asyncio

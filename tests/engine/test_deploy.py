@@ -7,7 +7,7 @@ import pytest
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, NodeSpec
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError
-from vgd_kernel.model.events import StatusChanged
+from vgd_kernel.model.telemetry.events import StatusChanged
 from vgd_kernel.testing.clock import VirtualClock
 
 pytestmark = pytest.mark.asyncio

@@ -4,7 +4,7 @@ import pytest
 
 from vgd_kernel.engine.planning.environment import Environment, Scope
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.model.expand import expand
+from vgd_kernel.model.document.expand import expand
 
 
 def pair(name, value, type="str"):

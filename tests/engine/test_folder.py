@@ -14,7 +14,7 @@ from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import FlowDocument, function_node, installed
-from vgd_kernel.model.events import DebugMessage, LogRecord
+from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord
 from vgd_kernel.system import thread_directory
 
 pytestmark = pytest.mark.asyncio

@@ -13,7 +13,7 @@ from vgd_kernel.engine.state.change_tracker import (
 )
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.snapshot import HELD
-from vgd_kernel.model.expand import expand
+from vgd_kernel.model.document.expand import expand
 
 FLOW = expand([{"id": "tab", "type": "tab"}, {"id": "n", "type": "x", "z": "tab", "rule": 1}])
 

@@ -7,7 +7,7 @@ import pytest
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.debugging.recording import Recording
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.cases import parse_case
+from vgd_kernel.model.document.cases import parse_case
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.testing.clock import VirtualClock
 from vgd_kernel.testing.replay import differences, replay

@@ -8,7 +8,7 @@ from waiting import until
 
 from vgd_kernel.engine.scheduling.ports import Inbox
 from vgd_kernel.engine.scheduling.timers import Timers, run_timer
-from vgd_kernel.model.events import LogRecord
+from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.testing import VirtualClock
 
 pytestmark = pytest.mark.asyncio

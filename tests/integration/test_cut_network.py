@@ -6,7 +6,7 @@ from processes import VGD, whole_lines
 from waiting import until
 
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
-from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.distribution.placement import Placement
 
 pytestmark = [
     pytest.mark.integration,

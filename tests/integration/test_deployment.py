@@ -12,8 +12,8 @@ from waiting import until, until_value
 from vgd_kernel.features.deployments.control import scaling
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.store.state import StateTable
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import UnknownNodeError
-from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.cluster.card import read_cards
 from vgd_kernel.services.cluster.dask_import import import_distributed
 

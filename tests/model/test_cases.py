@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.cases import (
+from vgd_kernel.model.document.cases import (
     Expected,
     FlowCase,
     Given,

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.model.cases import (
+from vgd_kernel.model.document.cases import (
     ALWAYS_IGNORED,
     MAX_VALUE_CHARS,
     Expected,

@@ -10,8 +10,8 @@ from cronsim import CronSim, CronSimError
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.cron import next_time, read_cron
 from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.units.cron import next_time, read_cron
 
 BERLIN = ZoneInfo("Europe/Berlin")
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.model.expand import expand
+from vgd_kernel.model.document.expand import expand
 
 
 def node(id, *targets, type="pass", z="tab", **fields):

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from vgd_kernel.model.file_style import FileStyle
+from vgd_kernel.model.document.file_style import FileStyle
 
 CASES = json.loads(
     (Path(__file__).parents[1] / "web/fixtures/fileStyle.json").read_text(encoding="utf-8")

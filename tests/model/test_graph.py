@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model import Context, FlowDocument, Node, NodeSpec, Receive, Registry
+from vgd_kernel.model.checks.validation import check, refuse
+from vgd_kernel.model.document.wiring import links_of
 from vgd_kernel.model.errors import FlowInvalidError
-from vgd_kernel.model.graph import check, refuse
-from vgd_kernel.model.wiring import links_of
 
 
 class Pass(Node):

@@ -8,8 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model import UNDEFINED, inspection
-from vgd_kernel.model.inspection import inspect
+from vgd_kernel.model import UNDEFINED
+from vgd_kernel.model.js import inspection
+from vgd_kernel.model.js.inspection import inspect
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel.model import installed
-from vgd_kernel.model.labels import node_label
+from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.palette import describe
 
 FILE = Path(__file__).parents[1] / "web/fixtures/labels.json"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.layout import FIRST_X, PICTURE_Y, STEP_X, STEP_Y, free_spot, place
+from vgd_kernel.model.document.layout import FIRST_X, PICTURE_Y, STEP_X, STEP_Y, free_spot, place
 
 
 def node(id: str, *targets: str, **fields: object) -> dict[str, object]:

@@ -2,10 +2,10 @@
 
 import pytest
 
+from vgd_kernel.model.checks.validation import check
+from vgd_kernel.model.document.queue_limits import QueueLimit, check_limits, queue_limit
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.graph import check
-from vgd_kernel.model.limits import QueueLimit, check_limits, queue_limit
 from vgd_kernel.model.registry import Registry
 
 DEFAULT = QueueLimit(limit=7, policy="fail")

@@ -1,8 +1,8 @@
 import re
 from pathlib import Path
 
-from vgd_kernel.model.graph import unknown_type
-from vgd_kernel.model.packages import PACKAGES, package_of
+from vgd_kernel.model.catalog.npm_packages import PACKAGES, package_of
+from vgd_kernel.model.checks.validation import unknown_type
 from vgd_kernel.model.registry import Registry, installed
 
 BROWSER = Path(__file__).parents[2] / "labextension" / "src" / "model" / "packages.ts"

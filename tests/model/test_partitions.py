@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from vgd_kernel.model.distribution.partitions import WIRE_OUT, cut
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.partitions import WIRE_OUT, cut
-from vgd_kernel.model.placement import Placement
 
 TAB = {"id": "t", "type": "tab", "label": "Line"}
 EDGE = {"placement": {"labels": {"site": "plant"}}}

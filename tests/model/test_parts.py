@@ -2,8 +2,8 @@
 
 import pytest
 
+from vgd_kernel.model.document.partial_runs import SINK, nodes_of, part_of, starts_of
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.parts import SINK, nodes_of, part_of, starts_of
 
 
 @pytest.fixture

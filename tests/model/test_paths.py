@@ -7,9 +7,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model import UNDEFINED, clone_value, paths
+from vgd_kernel.model import UNDEFINED, clone_value
 from vgd_kernel.model.errors import ExpressionError, ThrownError
-from vgd_kernel.model.paths import Reference
+from vgd_kernel.model.values import paths
+from vgd_kernel.model.values.paths import Reference
 
 GOOD: list[tuple[str, tuple[Any, ...]]] = [
     ("a", ("a",)),

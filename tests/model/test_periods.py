@@ -5,8 +5,8 @@ from datetime import datetime
 
 import pytest
 
+from vgd_kernel.features.audit.periods import bounds, period
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.periods import bounds, period
 
 at = datetime.fromisoformat
 TUESDAY = at("2026-03-31 09:30")

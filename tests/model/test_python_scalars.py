@@ -8,7 +8,7 @@ from uuid import UUID
 
 import pytest
 
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.nodes.parser.json import Json
 from vgd_kernel.services import exact
 from vgd_kernel.testing import run_node

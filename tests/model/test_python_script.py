@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model import installed
+from vgd_kernel.model.convert.python_script import python_script
+from vgd_kernel.model.document.layout import FIRST_X, FIRST_Y
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.layout import FIRST_X, FIRST_Y
 from vgd_kernel.model.node import config_references
-from vgd_kernel.model.python_script import python_script
 from vgd_kernel.notebook.flow import Flow
 
 CASES = sorted((Path(__file__).parents[1] / "nodered" / "cases").glob("*.json"))

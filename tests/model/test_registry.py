@@ -3,8 +3,8 @@ import sys
 import pytest
 
 from vgd_kernel.model import Node, NodeSpec, Registry, installed
+from vgd_kernel.model.checks.validation import unknown_type
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.graph import unknown_type
 from vgd_kernel.model.registry import NodePackages
 
 NODE = """

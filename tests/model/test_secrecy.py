@@ -6,11 +6,12 @@ from urllib.parse import quote, urlencode
 
 import pytest
 
-from vgd_kernel.model import installed, secrecy
-from vgd_kernel.model.events import DebugMessage, LogRecord, StatusChanged
+from vgd_kernel.model import installed
 from vgd_kernel.model.js.json_errors import json_error
-from vgd_kernel.model.preview import preview
-from vgd_kernel.model.secrecy import conceal, redact
+from vgd_kernel.model.security import redaction
+from vgd_kernel.model.security.redaction import conceal, redact
+from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord, StatusChanged
+from vgd_kernel.model.values.preview import preview
 
 SECRET = "Blåhaj#2026"
 
@@ -18,8 +19,8 @@ SECRET = "Blåhaj#2026"
 @pytest.fixture(autouse=True)
 def forgetful(monkeypatch):
     """Let each test begin, and leave, without secrets."""
-    monkeypatch.setattr(secrecy, "_known", {})
-    monkeypatch.setattr(secrecy, "_forms", [])
+    monkeypatch.setattr(redaction, "_known", {})
+    monkeypatch.setattr(redaction, "_forms", [])
 
 
 def test_debug_messages_previews_and_logs_hide_it():
@@ -36,7 +37,7 @@ def test_debug_messages_previews_and_logs_hide_it():
 def test_of_two_secrets_with_one_begin_nothing_is_left():
     conceal("abcdefgh")
     conceal("abcdefghijkl")
-    assert redact("abcdefghijkl") == secrecy.REDACTED
+    assert redact("abcdefghijkl") == redaction.REDACTED
 
 
 @pytest.mark.parametrize(
@@ -53,12 +54,12 @@ def test_of_two_secrets_with_one_begin_nothing_is_left():
 )
 def test_it_is_left_out_as_programs_write_it(written):
     conceal('p"ss\\wört 1&2')
-    assert secrecy.REDACTED in redact(written)
+    assert redaction.REDACTED in redact(written)
 
 
 def test_no_line_of_a_key_is_shown_by_itself():
     conceal("-----BEGIN KEY-----\nMIIEvQIBADANBgkq\nhkiG9w0BAQEFAASC\n-----END KEY-----")
-    assert redact("MIIEvQIBADANBgkq") == secrecy.REDACTED
+    assert redact("MIIEvQIBADANBgkq") == redaction.REDACTED
 
 
 def test_a_short_text_would_hide_too_much_else():
@@ -73,7 +74,7 @@ def test_the_password_of_a_node_is_secret_and_its_user_is_not():
         "credentials": {"user": "gardener", "password": SECRET},
     }
     installed().get("http request").load(entry)
-    assert redact(f"gardener:{SECRET}") == f"gardener:{secrecy.REDACTED}"
+    assert redact(f"gardener:{SECRET}") == f"gardener:{redaction.REDACTED}"
 
 
 def test_the_error_of_invalid_json_does_not_quote_a_part_of_a_secret():

@@ -2,8 +2,8 @@
 
 import pytest
 
+from vgd_kernel.model.document.staleness import definitions_of, has_results, outdated
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.staleness import definitions_of, has_results, outdated
 
 
 def node(id, type, *targets, z="tab", **fields):

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from vgd_kernel.model.tls import relax_x509_checks
+from vgd_kernel.model.net.tls import relax_x509_checks
 
 PLAIN = "basicConstraints = CA:TRUE"
 """All that the certificate of an authority needs for Node.js, browsers and older Pythons."""

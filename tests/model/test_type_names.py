@@ -25,11 +25,11 @@ from vgd_kernel.features.jobs.running.orders import Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.tables.nodes.forecast import Forecast
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
-from vgd_kernel.model.confinement import Policy
-from vgd_kernel.model.confinement_rules import refused_nodes
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
 from vgd_kernel.model.palette import palette
 from vgd_kernel.model.registry import NodePackages, builtin_packages, has_type
+from vgd_kernel.model.security.confinement import Policy
+from vgd_kernel.model.security.confinement_rules import refused_nodes
 from vgd_kernel.services.cluster.card import CAPABILITIES, WorkerCard
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.starters import starters

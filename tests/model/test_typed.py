@@ -9,9 +9,10 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.model import UNDEFINED, typed
+from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError, ThrownError
-from vgd_kernel.model.typed import parse_json
+from vgd_kernel.model.values import typed_inputs
+from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.testing import FakeContext
 
 
@@ -42,17 +43,17 @@ def test_a_typed_input_gives_its_value(value: Any, type: str, result: Any) -> No
     ctx = FakeContext(environment={"WHO": "Ada"})
     ctx.context("flow").set("k.x", 7)
     msg = {"a": {"b": 1}, "key": "x", "payload": {"x": "found"}}
-    assert typed.compile_input(value, type, ctx)(msg) == result
+    assert typed_inputs.compile_input(value, type, ctx)(msg) == result
 
 
 def test_json_gives_a_new_object_for_every_message() -> None:
-    evaluate = typed.compile_input('{"a": []}', "json", FakeContext())
+    evaluate = typed_inputs.compile_input('{"a": []}', "json", FakeContext())
     assert evaluate({}) is not evaluate({})
 
 
 def test_buffers_and_dates_pass_through_jsonata_as_they_are() -> None:
     moment = datetime.datetime(2026, 1, 1, tzinfo=datetime.UTC)
-    evaluate = typed.compile_input('{"d": when, "b": payload}', "jsonata", FakeContext())
+    evaluate = typed_inputs.compile_input('{"d": when, "b": payload}', "jsonata", FakeContext())
     assert evaluate({"when": moment, "payload": b"x"}) == {"d": moment, "b": b"x"}
 
 
@@ -67,7 +68,7 @@ def test_buffers_and_dates_pass_through_jsonata_as_they_are() -> None:
     ],
 )
 def test_a_wrong_value_is_an_error_of_every_message(value: str, type: str, text: str) -> None:
-    evaluate = typed.compile_input(value, type, FakeContext())
+    evaluate = typed_inputs.compile_input(value, type, FakeContext())
     for _ in range(2):
         with pytest.raises(ThrownError) as caught:
             evaluate({})
@@ -76,24 +77,24 @@ def test_a_wrong_value_is_an_error_of_every_message(value: str, type: str, text:
 
 def test_a_wrong_target_is_an_error_of_every_message() -> None:
     for path, type in (("a[", "msg"), ("a[", "flow"), ("", "global")):
-        put = typed.compile_target(path, cast("typed.Target", type), FakeContext())
+        put = typed_inputs.compile_target(path, cast("typed.Target", type), FakeContext())
         with pytest.raises(ThrownError):
             put({}, 1)
 
 
 def test_wrong_jsonata_is_found_when_the_input_is_compiled() -> None:
     with pytest.raises(ExpressionError, match="Unexpected end of expression"):
-        typed.compile_input("1 +", "jsonata", FakeContext())
+        typed_inputs.compile_input("1 +", "jsonata", FakeContext())
 
 
 def test_a_target_is_set_by_a_path_of_the_message() -> None:
     ctx = FakeContext()
-    assert typed.compile_target("a[msg.key].b", "flow", ctx)({"key": "x y"}, 3)
+    assert typed_inputs.compile_target("a[msg.key].b", "flow", ctx)({"key": "x y"}, 3)
     assert ctx.context("flow").get('a["x y"].b') == 3
 
 
 def test_a_config_error_names_the_field() -> None:
-    error = typed.config_error(
+    error = typed_inputs.config_error(
         FakeContext(id="n1"), "to", ExpressionError("saw x; expected y. Do z.")
     )
     problem = error.problems[0]
@@ -102,7 +103,7 @@ def test_a_config_error_names_the_field() -> None:
 
 
 def test_the_examples_of_the_modules_hold() -> None:
-    assert doctest.testmod(typed).failed == 0
+    assert doctest.testmod(typed_inputs).failed == 0
 
 
 _TEXTS = st.text('[]{}",:0123456789.eE+-\\u dtrufalsn\x00\ud800', max_size=12) | st.recursive(

@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.events import Event, LogRecord
-from vgd_kernel.model.graph import check
+from vgd_kernel.model.checks.validation import check
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.testing import VirtualClock
 
 TYPES = (

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.model.cases import Expected, FlowCase, Given, add_case
+from vgd_kernel.model.document.cases import Expected, FlowCase, Given, add_case
 from vgd_kernel.model.errors import (
     FlowInvalidError,
     FlowSyntaxError,

@@ -16,7 +16,7 @@ import pytest
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import Displayed
+from vgd_kernel.model.telemetry.events import Displayed
 from vgd_kernel.notebook.flow import Flow
 
 CELLS = [

@@ -10,7 +10,7 @@ from vgd_kernel.app import start_run
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.features.jobs.cli.flow_process import _trigger_injects
-from vgd_kernel.model.events import DebugMessage
+from vgd_kernel.model.telemetry.events import DebugMessage
 
 ROWS = [{"k": "a", "v": 1}]
 

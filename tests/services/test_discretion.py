@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from vgd_kernel.model.secrecy import conceal
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.discretion import print_no_secrets, recent_output
 
 

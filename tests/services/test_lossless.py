@@ -16,7 +16,7 @@ import pytest
 
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.js.kinds import ErrorValue
-from vgd_kernel.model.secrecy import conceal
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services import lossless
 
 MOMENT = datetime.datetime(2026, 10, 25, 2, 30, 0, 123456, ZoneInfo("Europe/Berlin"), fold=1)

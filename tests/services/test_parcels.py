@@ -11,7 +11,7 @@ import pytest
 
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.parcels import APART_BYTES, Packer, Unpacker, join
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together

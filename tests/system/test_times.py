@@ -7,14 +7,14 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.cli.main import main, make_parser
+from vgd_kernel.features.audit.periods import period
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.job import trigger_of
 from vgd_kernel.features.mesh.reading import seconds_of
 from vgd_kernel.features.monitoring.cli import top
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.periods import period
-from vgd_kernel.model.times import parse_duration
+from vgd_kernel.model.units.times import parse_duration
 from vgd_kernel.settings import Settings, read_settings
 
 NOW = datetime.fromisoformat("2026-03-10 12:00")

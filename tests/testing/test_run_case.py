@@ -5,7 +5,7 @@ import copy
 import pytest
 
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.cases import Expected, FlowCase, Given
+from vgd_kernel.model.document.cases import Expected, FlowCase, Given
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.testing import run_case, run_cases
 

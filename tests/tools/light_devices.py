@@ -13,7 +13,7 @@ from vgd_kernel.features.deployments.enrollment import SCHEDULER, join
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import installed
 
 

@@ -7,7 +7,7 @@ import queue
 from patience import PATIENCE_S
 
 from vgd_kernel import Flow
-from vgd_kernel.model.events import StatusChanged
+from vgd_kernel.model.telemetry.events import StatusChanged
 from vgd_kernel.notebook.loop import engine_loop
 
 """The first question of a process waits for LangChain's import, on a machine that may be busy."""

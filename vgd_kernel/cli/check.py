@@ -10,8 +10,8 @@ from vgd_kernel.app import check_flow, types_for
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model import FlowDocument
+from vgd_kernel.model.catalog.type_names import package_name
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.type_names import package_name
 
 NAME = "check"
 HELP = "validate a flow file (exit code 0: valid or only warnings, 1: errors, 2: not a flow)"

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from vgd_kernel.cli.files import read_flow
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.revisions.merging import decide, merge
+from vgd_kernel.model.revisions.three_way import decide, merge
 
 NAME = "merge"
 HELP = "three-way merge flow files into OURS (exit code 0: merged, 1: conflicts)"

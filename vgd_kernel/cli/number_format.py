@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.serialise import Numbers
+from vgd_kernel.model.values.serialize import Numbers
 
 
 def add_number_format(parser: argparse.ArgumentParser) -> None:

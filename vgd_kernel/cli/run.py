@@ -18,15 +18,15 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.catalog.community import EndsWhenIdle
+from vgd_kernel.model.checks.validation import REST_RUNS, refuse
+from vgd_kernel.model.document.node_names import display_name
 from vgd_kernel.model.errors import FlowSyntaxError, MessageError, Problem
-from vgd_kernel.model.events import DebugMessage, Event, LogRecord
-from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.graph import REST_RUNS, refuse
-from vgd_kernel.model.guests import EndsWhenIdle
-from vgd_kernel.model.node_names import display_name
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import Numbers, to_jsonable, to_line
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
+from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.model.values.serialize import Numbers, to_jsonable, to_line
+from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.system.signals import on_stop_request
 
 NAME = "run"

@@ -1,4 +1,4 @@
-"""The folder of a run: implements `vgd_kernel.model.folders.FlowFolder`.
+"""The folder of a run: implements `vgd_kernel.model.runtime.folders.FlowFolder`.
 
 While a run handles messages, its thread has the folder as its working directory
 (`thread_directory`). Tasks and `asyncio.to_thread` calls that begin there take the folder along,
@@ -35,7 +35,7 @@ from typing import Any, Self, TypeVar, cast
 
 from vgd_kernel.engine.folder_modules import FolderModules, refresh_shared
 from vgd_kernel.model.errors import FlowError, Problem
-from vgd_kernel.model.folders import NO_FOLDER, Access, CallableT, current
+from vgd_kernel.model.runtime.folders import NO_FOLDER, Access, CallableT, current
 from vgd_kernel.system import posix, thread_directory
 from vgd_kernel.system.host import HAS_PROCFS
 

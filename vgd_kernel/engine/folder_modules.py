@@ -24,7 +24,7 @@ from types import ModuleType
 from typing import Any
 from weakref import WeakSet
 
-from vgd_kernel.model.folders import current
+from vgd_kernel.model.runtime.folders import current
 
 _LOADERS = (
     (machinery.ExtensionFileLoader, machinery.EXTENSION_SUFFIXES),

@@ -17,10 +17,10 @@ from typing import Any, TypeVar
 from vgd_kernel.engine.folder import RunFolder, exists, outside
 from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.folders import Input
-from vgd_kernel.model.python_environment import Installation
+from vgd_kernel.model.python.environment import Installation
+from vgd_kernel.model.runtime.folders import Input
+from vgd_kernel.model.telemetry.faults import Fault
 
 ResultT = TypeVar("ResultT")
 

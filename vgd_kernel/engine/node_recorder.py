@@ -18,10 +18,10 @@ from typing import Any
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.run import Run
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
-from vgd_kernel.model.deferred import NOT_STORED, is_deferred
 from vgd_kernel.model.errors import BadRows, VgdError
-from vgd_kernel.model.events import Displayed, Event, LogRecord
 from vgd_kernel.model.message import SENDER, SHARED_KEYS, Message, clone
+from vgd_kernel.model.telemetry.events import Displayed, Event, LogRecord
+from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred
 
 logger = logging.getLogger(__name__)
 

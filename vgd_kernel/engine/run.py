@@ -55,8 +55,9 @@ from vgd_kernel.engine.scheduling.watchdog import Watch
 from vgd_kernel.engine.state.change_tracker import StateKeeper
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.custody import Custody
-from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.context_backend import ContextBackend
+from vgd_kernel.model.checks.validation import refuse
+from vgd_kernel.model.document.expand import Container
+from vgd_kernel.model.document.queue_limits import QueueLimit, QueuePolicy
 from vgd_kernel.model.errors import (
     FlowInvalidError,
     PlatformError,
@@ -64,18 +65,17 @@ from vgd_kernel.model.errors import (
     QueueFullError,
     UnknownNodeError,
 )
-from vgd_kernel.model.events import Event, LogRecord, StatusChanged
-from vgd_kernel.model.expand import Container
-from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.folders import FlowFolder
-from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.hooks import Hook, installed_hooks
-from vgd_kernel.model.limits import QueueLimit, QueuePolicy
 from vgd_kernel.model.message import GIVEN_KEY, Message
-from vgd_kernel.model.python_environment import Installation
+from vgd_kernel.model.python.environment import Installation
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.trace_context import Tracing
+from vgd_kernel.model.runtime.context_stores import ContextBackend
+from vgd_kernel.model.runtime.folders import FlowFolder
+from vgd_kernel.model.security.confinement import TRUSTED, Policy
+from vgd_kernel.model.telemetry.events import Event, LogRecord, StatusChanged
+from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.model.telemetry.tracing import Tracing
 
 _POLL_S = 0.02
 
@@ -327,7 +327,8 @@ class Run:
         """Call back with every message delivered to a node; return a function that stops this.
 
         The callback runs before the node, and must clone the message to retain it. With
-        ``takes_deferred``, the payload may be a table that is not computed yet (`model.deferred`).
+        ``takes_deferred``, the payload may be a table that is not computed yet
+        (`model.values.deferred`).
 
         Raises:
             UnknownNodeError: No such node runs.
@@ -728,7 +729,8 @@ class RunOptions:
         global_context: The initial values of the global context.
         node_time_limit_s: Seconds after which a synchronous handler is interrupted; None: never.
         queue_limit: The queue limit of each flow (tab) that does not set its own.
-        queue_policy: The policy for a flow over its limit; see `vgd_kernel.model.limits`.
+        queue_policy: The policy for a flow over its limit; see
+            `vgd_kernel.model.document.queue_limits`.
         most_queued: The queue limit of all flows together. Above it, the fullest flow's messages
             are dropped, and its node with the longest queue fails.
         lineage: The number of recent message IDs whose origin is remembered (`Run.lineage`).

@@ -5,10 +5,11 @@ Node authors import everything they need from this package:
     from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 """
 
+from vgd_kernel.model.catalog.labels import Label
+from vgd_kernel.model.catalog.port_types import ByField
 from vgd_kernel.model.context import Context, ContextStore, Emitted, Scope, Send, Timer
 from vgd_kernel.model.flow import Change, Entry, FlowDocument
 from vgd_kernel.model.function_node import function_node
-from vgd_kernel.model.labels import Label
 from vgd_kernel.model.message import UNDEFINED, Message, clone, clone_value
 from vgd_kernel.model.node import (
     Node,
@@ -24,7 +25,6 @@ from vgd_kernel.model.node import (
     text_field,
     typed_field,
 )
-from vgd_kernel.model.port_types import ByField
 from vgd_kernel.model.registry import Registry, installed
 
 __all__ = (

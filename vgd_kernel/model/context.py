@@ -18,11 +18,11 @@ from collections.abc import (
 from types import TracebackType
 from typing import Any, Literal, Protocol, TypeVar
 
-from vgd_kernel.model.events import LogLevel, StatusFill, StatusShape
-from vgd_kernel.model.faults import Fault
+from vgd_kernel.model.llm.questions import AnswerHandler, People, Question
+from vgd_kernel.model.llm.streaming import Follower, Pieces
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.people import AnswerHandler, People, Question
-from vgd_kernel.model.pieces import Follower, Pieces
+from vgd_kernel.model.telemetry.events import LogLevel, StatusFill, StatusShape
+from vgd_kernel.model.telemetry.faults import Fault
 
 Send = Callable[[Message], None]
 """Sends a message on one port. The first wire gets the object, and the others get clones."""
@@ -71,7 +71,8 @@ class ContextStore(Protocol):
     def commit(self, path: str, store: str = DEFAULT_STORE) -> Awaitable[None] | None:
         """Return an awaitable that completes when the last value is committed, or raises.
 
-        Returns None for every store except ``replicated``; see `vgd_kernel.model.context_backend`.
+        Returns None for every store except ``replicated``; see
+        `vgd_kernel.model.runtime.context_stores`.
         """
 
     def keys(self, store: str = DEFAULT_STORE) -> list[str]:
@@ -149,7 +150,7 @@ class Cooperation(Protocol):
         """Return a new concurrency limit, for a config node to share among its users."""
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
-        """Start a streamed answer to a message; see `vgd_kernel.model.pieces`.
+        """Start a streamed answer to a message; see `vgd_kernel.model.llm.streaming`.
 
         Args:
             msg: The message to answer.
@@ -233,7 +234,7 @@ class Context(Cooperation, Protocol):
     """The runtime API of a node. Not thread-safe unless stated otherwise.
 
     For slow work, streams and shared resources, see the methods of `Cooperation`. The platform's
-    own nodes also use `vgd_kernel.model.platform_context`.
+    own nodes also use `vgd_kernel.model.runtime.platform_context`.
     """
 
     @property
@@ -341,7 +342,7 @@ class Context(Cooperation, Protocol):
 
         A source that reads from a socket or file should await this before each read, to apply
         backpressure. It returns immediately unless the flow is full and its policy is to wait
-        (`vgd_kernel.model.limits`).
+        (`vgd_kernel.model.document.queue_limits`).
         """
 
     def on_room(self, call: Callable[[bool], None]) -> None:
@@ -380,7 +381,7 @@ class Context(Cooperation, Protocol):
         Args:
             held: Called periodically to get the buffered items as plain data, such as messages or
                 groups. Items that cannot be stored are skipped. Times are epoch seconds. For long
-                queues, `vgd_kernel.model.holding.Backlog` makes checkpoints cheaper.
+                queues, `vgd_kernel.model.runtime.buffering.Backlog` makes checkpoints cheaper.
 
         Returns:
             The items that were previously stored for this node, if any.

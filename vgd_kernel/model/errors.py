@@ -30,7 +30,7 @@ from dataclasses import asdict, dataclass
 from functools import cached_property
 from typing import Any, ClassVar, Literal
 
-from vgd_kernel.model.node_names import display_name, name_and_type
+from vgd_kernel.model.document.node_names import display_name, name_and_type
 
 Severity = Literal["error", "warning"]
 ProblemCode = Literal[

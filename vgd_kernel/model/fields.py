@@ -25,13 +25,18 @@ from pydantic import (
 )
 from pydantic_core import PydanticCustomError
 
-from vgd_kernel.model import paths
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import ExpressionError, explained
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.values import number_text, to_number, truthy
 from vgd_kernel.model.node import TOLERANT, WARNING_TYPE
-from vgd_kernel.model.typed import config_error, constant_input, parse_json, split_store
+from vgd_kernel.model.values import paths
+from vgd_kernel.model.values.typed_inputs import (
+    config_error,
+    constant_input,
+    parse_json,
+    split_store,
+)
 
 ModelT = TypeVar("ModelT", bound=BaseModel)
 

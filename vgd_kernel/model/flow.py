@@ -19,7 +19,7 @@ from operator import itemgetter
 from typing import Any, Literal
 
 from vgd_kernel.model.builder.symbols import NodeId
-from vgd_kernel.model.canonical import canonical_entry
+from vgd_kernel.model.document.canonical import canonical_entry
 from vgd_kernel.model.errors import FlowSyntaxError, UnknownNodeError
 
 Entry = dict[str, Any]

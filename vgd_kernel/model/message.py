@@ -200,8 +200,8 @@ def _dict_copier(value: dict[Any, Any], seen: set[int]) -> Copier:
 
     def copier() -> dict[Any, Any]:
         copied = value.copy()
-        for key, copy in copiers:
-            copied[key] = copy()
+        for key, copy_item in copiers:
+            copied[key] = copy_item()
         return copied
 
     return copier
@@ -224,8 +224,8 @@ def _list_copier(value: list[Any], kinds: set[type], seen: set[int]) -> Copier:
 
     def copier() -> list[Any]:
         copied = value.copy()
-        for index, copy in copiers:
-            copied[index] = copy()
+        for index, copy_item in copiers:
+            copied[index] = copy_item()
         return copied
 
     return copier

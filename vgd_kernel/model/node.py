@@ -33,6 +33,8 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic.config import JsonDict
 
+from vgd_kernel.model.catalog.labels import Label
+from vgd_kernel.model.catalog.port_types import Shape
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import (
     ExpressionError,
@@ -43,14 +45,12 @@ from vgd_kernel.model.errors import (
     wanted,
 )
 from vgd_kernel.model.form import Browse, Form
-from vgd_kernel.model.guard import Reach
-from vgd_kernel.model.labels import Label
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.port_types import Shape
+from vgd_kernel.model.security.guard import Reach
 
 if TYPE_CHECKING:
-    from vgd_kernel.model.expand import Expanded
-    from vgd_kernel.model.folders import Input
+    from vgd_kernel.model.document.expand import Expanded
+    from vgd_kernel.model.runtime.folders import Input
 
 
 Role = Literal[
@@ -67,7 +67,8 @@ Role = Literal[
 - ``input``: `LiveRun.call` sends to it when the flow has no single *link in* or *inject* node.
 - ``stream``: it is in the ``data`` category, but works on a stream of messages, not on one table.
 - ``collector``: when its field ``mode`` is ``collect``, it makes one result of several messages.
-- ``graph``: it runs other nodes as its steps, which are placed with it (`vgd_kernel.model.graphs`).
+- ``graph``: it runs other nodes as its steps, which are placed with it
+  (`vgd_kernel.model.document.graphs`).
 - ``runs notebook``: a kernel runs the file in its field ``notebook``, which follows renames.
 """
 

@@ -8,12 +8,12 @@ from weakref import WeakKeyDictionary
 
 from pydantic import PydanticUserError
 
+from vgd_kernel.model.catalog.community import Guest
+from vgd_kernel.model.catalog.port_types import describe_shape
+from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX, builtin_type, qualified_name
 from vgd_kernel.model.form import apply_form
-from vgd_kernel.model.guests import Guest
 from vgd_kernel.model.node import Node, OutputsFrom
-from vgd_kernel.model.port_types import describe_shape
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.type_names import BUILTIN_PREFIX, builtin_type, qualified_name
 
 _schemas: WeakKeyDictionary[type[Node], dict[str, Any]] = WeakKeyDictionary()
 """Generating them is most of the time that a new canvas takes; `apply_form` hands out copies."""
@@ -22,7 +22,7 @@ _schemas: WeakKeyDictionary[type[Node], dict[str, Any]] = WeakKeyDictionary()
 def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
     """Return one node type as a JSON object; ``name`` is its qualified name where it needs one.
 
-    Keys: ``type``, ``category``, ``label``, ``labels`` and ``marks`` (see `model.labels`),
+    Keys: ``type``, ``category``, ``label``, ``labels`` and ``marks`` (see `model.catalog.labels`),
     ``color``, ``icon``, ``inputs``, ``outputs`` (a number or ``{"field", "by"}``),
     ``outputLabels``, ``button``, ``alignRight``, ``displays``, ``config``, ``hears``, ``tags``,
     ``bestFor``, ``previews`` (see `table_preview`),

@@ -22,15 +22,15 @@ from typing import Any
 
 from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.model.node import FiresOn, Node, NodeSpec, OutputsFrom, Receive
-from vgd_kernel.model.platform_context import platform
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.trace_context import TRACE_KEY
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.telemetry.tracing import TRACE_KEY
 
 Pin = Mapping[str, Any] | list[list[Message]]
 """A pin as it is stored, in either format."""

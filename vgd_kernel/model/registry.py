@@ -21,12 +21,8 @@ from types import MappingProxyType, ModuleType
 from typing import Any
 
 from vgd_kernel.feature import part_names
-from vgd_kernel.model.confinement import SANDBOX_TYPE
-from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.guests import GuestTypes, Host, RunView
-from vgd_kernel.model.node import Node, Role
-from vgd_kernel.model.type_names import (
+from vgd_kernel.model.catalog.community import GuestTypes, Host, RunView
+from vgd_kernel.model.catalog.type_names import (
     BUILTIN_PACKAGE,
     BUILTIN_PREFIX,
     NODE_RED_CORE,
@@ -34,7 +30,11 @@ from vgd_kernel.model.type_names import (
     builtin_type,
     qualified_name,
 )
-from vgd_kernel.model.wiring import is_structural
+from vgd_kernel.model.document.wiring import is_structural
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.node import Node, Role
+from vgd_kernel.model.security.confinement import SANDBOX_TYPE
 
 GROUP = "vgd.nodes"
 GUESTS_GROUP = "vgd.guests"
@@ -179,7 +179,7 @@ class Registry:
     """Node classes by type name. Immutable except for `add` (notebook-defined nodes).
 
     A plain name resolves in this order: an added class, a Python package's class, a community node,
-    the built-in type. See `vgd_kernel.model.type_names` for qualified and reserved names.
+    the built-in type. See `vgd_kernel.model.catalog.type_names` for qualified and reserved names.
     """
 
     def __init__(

@@ -16,26 +16,26 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, cast
 
 from vgd_kernel.model import Message, Node, Registry, installed
+from vgd_kernel.model.builder.defaults import first_tab, free_id, free_position, new_tab
 from vgd_kernel.model.builder.names import resolve_type
-from vgd_kernel.model.builder.placing import first_tab, free_id, free_position, new_tab
 from vgd_kernel.model.builder.symbols import NodeId
-from vgd_kernel.model.drawing import draw
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.checks.validation import refuse
+from vgd_kernel.model.convert.python_script import python_script, run_script
+from vgd_kernel.model.convert.snippet import from_snippet, to_snippet
+from vgd_kernel.model.convert.svg import draw
+from vgd_kernel.model.convert.to_notebook import notebook_of
+from vgd_kernel.model.document.layout import FIRST_X, FIRST_Y, STEP_X, STEP_Y
+from vgd_kernel.model.document.partial_runs import Part, part_of
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError, Problem, UnknownNodeError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.graph import refuse
-from vgd_kernel.model.layout import FIRST_X, FIRST_Y, STEP_X, STEP_Y
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.parts import Part, part_of
 from vgd_kernel.model.pins import pins_of, without_pin
-from vgd_kernel.model.python_script import python_script, run_script
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.reuse import Results
 from vgd_kernel.model.revisions.difference import differences
-from vgd_kernel.model.snippet import from_snippet, to_snippet
-from vgd_kernel.model.times import Duration, to_seconds
-from vgd_kernel.model.to_notebook import notebook_of
-from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.model.variables import VARIABLE_TYPE, Variables, without_snapshots
+from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables, without_snapshots
+from vgd_kernel.model.runtime.reuse import Results
+from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import cell_runs
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, running_cell, this_notebook

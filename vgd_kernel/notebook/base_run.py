@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.cli.progress import Progress
-from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.model.units.times import Duration, to_seconds
 
 _LOOK_EVERY_S = 0.05
 

@@ -7,8 +7,8 @@ from html import escape
 from typing import Any
 
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.labels import node_label
-from vgd_kernel.model.serialise import to_line
+from vgd_kernel.model.catalog.labels import node_label
+from vgd_kernel.model.values.serialize import to_line
 
 COLORS = {
     "running": "#2e7d32",

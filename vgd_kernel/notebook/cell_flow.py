@@ -28,7 +28,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.needed_code import NeededCode, used_by
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ from typing import Any
 
 from vgd_kernel.model import Registry, installed
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.node_methods import type_of
 from vgd_kernel.notebook.node_ref import Gathered, NodeRef

@@ -22,7 +22,7 @@ from typing import Any, get_args
 from vgd_kernel.model import FlowDocument, Node, Registry, installed
 from vgd_kernel.model.builder.messages import MessageExpression, Property
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.chains import expression_method, node_type, receiver_before
 from vgd_kernel.notebook.node_methods import described, method_names, signature_text
 from vgd_kernel.notebook.node_ref import NodeRef

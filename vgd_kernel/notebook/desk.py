@@ -15,13 +15,13 @@ from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.feature import parts
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.cases import cases_of
+from vgd_kernel.model.document.cases import cases_of
+from vgd_kernel.model.document.partial_runs import nodes_of, starts_of
 from vgd_kernel.model.errors import FlowInvalidError, VgdError
 from vgd_kernel.model.flow import Change
-from vgd_kernel.model.folders import FlowFolder
-from vgd_kernel.model.parts import nodes_of, starts_of
-from vgd_kernel.model.preview import preview
-from vgd_kernel.model.variables import Variables
+from vgd_kernel.model.runtime.folders import FlowFolder
+from vgd_kernel.model.runtime.notebook_variables import Variables
+from vgd_kernel.model.values.preview import preview
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, notebook_shell
 from vgd_kernel.notebook.freshness import Freshness

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from vgd_kernel.model.document.staleness import Definitions, definitions_of, has_results, outdated
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.staleness import Definitions, definitions_of, has_results, outdated
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.results import ResultStore, RunResults
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from vgd_kernel.engine import Run
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import Event, LogRecord
+from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.notebook.loop import engine_loop
 
 FINISH_S = 600.0

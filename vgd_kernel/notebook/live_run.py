@@ -26,15 +26,15 @@ from vgd_kernel.engine.measurement.metrics import NodeMetrics
 from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
+from vgd_kernel.model.document.partial_runs import Part, nodes_of, starts_of
 from vgd_kernel.model.errors import FlowError, MessageError, UnknownNodeError
-from vgd_kernel.model.events import DebugMessage, Event, LogRecord
-from vgd_kernel.model.faults import Fault, failures, summarize
 from vgd_kernel.model.message import as_given
-from vgd_kernel.model.parts import Part, nodes_of, starts_of
 from vgd_kernel.model.pins import Pinned, PinReader, fires_on, pins_of, with_pins
-from vgd_kernel.model.python_environment import declarations
+from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
-from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
+from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
+from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import node_values
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.calls import STOPPED, AnswerPieces, Calls, OnError

@@ -10,8 +10,8 @@ from pprint import pformat
 from typing import TYPE_CHECKING, Any, SupportsIndex, overload
 
 from vgd_kernel.model import Message
-from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.model.units.times import Duration, to_seconds
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.notebook.cards import card
 
 if TYPE_CHECKING:

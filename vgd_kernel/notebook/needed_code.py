@@ -18,9 +18,9 @@ from collections.abc import Iterable, Mapping
 from types import FunctionType, ModuleType
 from typing import Any
 
-from vgd_kernel.model.cell_names import names_of
 from vgd_kernel.model.errors import FunctionCodeError, Problem
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.cell_names import names_of
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.literals import Literals, NoLiteralError
 
 NODE_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state", "display"})

@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Registry
+from vgd_kernel.model.builder.defaults import free_position, start_behind
 from vgd_kernel.model.builder.messages import typed_input
 from vgd_kernel.model.builder.names import (
     FLOW_ATTRIBUTES,
@@ -26,7 +27,6 @@ from vgd_kernel.model.builder.names import (
     nearest,
     type_of_method,
 )
-from vgd_kernel.model.builder.placing import free_position, start_behind
 from vgd_kernel.model.builder.rules import switch_wires
 from vgd_kernel.model.builder.signatures import OPTIONS, Signature, signature_of
 from vgd_kernel.model.builder.symbols import (

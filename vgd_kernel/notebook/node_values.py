@@ -12,9 +12,9 @@ import sys
 from collections.abc import Container, Sequence
 
 from vgd_kernel.model import FlowDocument, Message
-from vgd_kernel.model.deferred import computed
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.values.deferred import computed
 from vgd_kernel.services.inspection.node_data import NodeData, PortData, RetainedMessage
 from vgd_kernel.services.inspection.retention import Retention
 from vgd_kernel.services.inspection.snapshots import Snapshot

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Self, overload
 
 from vgd_kernel.engine.debugging.recording import Delivery, Moment, Recording
 from vgd_kernel.model import FlowDocument, Message
-from vgd_kernel.model.cases import FlowCase, add_case, parse_case
+from vgd_kernel.model.document.cases import FlowCase, add_case, parse_case
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.notebook.cards import card, label_of
 from vgd_kernel.notebook.loop import engine_loop

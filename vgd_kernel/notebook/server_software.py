@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from http import HTTPStatus
 from typing import TYPE_CHECKING
 
+from vgd_kernel.model.distribution.shared_state import imported_modules
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.python_environment import declarations, python_sources
-from vgd_kernel.model.reach import imported_modules
+from vgd_kernel.model.python.environment import declarations, python_sources
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.software import INSTALLATION_ID, differences, misreadings, software
 

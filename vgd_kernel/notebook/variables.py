@@ -1,4 +1,4 @@
-"""The variables that a flow in a notebook or script reads; see `vgd_kernel.model.variables`."""
+"""The variables that a flow in a notebook or script reads; see `vgd_kernel.model.runtime.notebook_variables`."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING, Any
 from weakref import WeakMethod
 
 from vgd_kernel.equipment import runtime_services
-from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.confinement_rules import allows_class
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.variables import VARIABLE_TYPE, snapshot_prefix
+from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, snapshot_prefix
+from vgd_kernel.model.security.confinement import TRUSTED, Policy
+from vgd_kernel.model.security.confinement_rules import allows_class
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.notebook.drawn.notebook import running_cell
 from vgd_kernel.notebook.node_ref import NodeRef
@@ -43,7 +43,7 @@ class _Added:
 
 
 class FlowVariables(Snapshots):
-    """Implements `vgd_kernel.model.variables.Variables` for one flow.
+    """Implements `vgd_kernel.model.runtime.notebook_variables.Variables` for one flow.
 
     A value that has no global name, such as ``df.head()`` or a local variable, is held here under a
     name that no variable can have: ``DataFrame #1``.

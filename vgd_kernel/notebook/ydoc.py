@@ -3,7 +3,7 @@
 A text that is not a flow is kept as it is under ``meta`` and written back as it is: a broken file
 is never overwritten. The canvas shows its error instead of nodes. The server saves a room whenever
 somebody opens it; so a file that nobody has edited keeps its own bytes, and one that was edited its
-style (`vgd_kernel.model.file_style`).
+style (`vgd_kernel.model.document.file_style`).
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from typing import Any
 from jupyter_ydoc.ybasedoc import YBaseDoc
 from pycrdt import Awareness
 
+from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.file_style import FileStyle
 from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries
-from vgd_kernel.model.revisions.merging import Merged, merge
+from vgd_kernel.model.revisions.three_way import Merged, merge
 from vgd_kernel.notebook.ysync import SharedDoc, read_entries, roots, write_entries
 
 _AFTER_READING_S = 0.3

@@ -14,7 +14,7 @@ import httpx
 
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.finding import (
     LocalServer,
     ServerPlace,

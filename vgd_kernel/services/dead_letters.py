@@ -9,9 +9,9 @@ from typing import Any
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.message import SHARED_KEYS, Message
-from vgd_kernel.model.preview import preview
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.values.preview import preview
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services import exact
 
 Json = dict[str, Any]

@@ -1,8 +1,8 @@
 """Values as Python has them, for messages that leave a worker as JSON.
 
 JSON has texts, numbers, lists and objects; a date, an array or a table becomes one of these on the
-way (`vgd_kernel.model.serialise`), for canvases and other programs. What is written here travels
-beside it, so that a notebook gets the value itself. Nothing of it is unpickled.
+way (`vgd_kernel.model.values.serialize`), for canvases and other programs. What is written here
+travels beside it, so that a notebook gets the value itself. Nothing of it is unpickled.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from uuid import UUID
 from zoneinfo import ZoneInfo
 
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import MAX_ROWS, to_jsonable
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.values.serialize import MAX_ROWS, to_jsonable
 from vgd_kernel.services.tables.columns import put_together, take_apart
 
 MARK = "$python"

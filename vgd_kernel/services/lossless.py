@@ -20,8 +20,8 @@ from typing import Any
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.js.kinds import BigInt, ErrorValue
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import MAX_DEPTH
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.values.serialize import MAX_DEPTH
 from vgd_kernel.services import exact
 from vgd_kernel.services.exact import MARK
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow

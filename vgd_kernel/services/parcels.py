@@ -15,7 +15,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.contexts.encoding import extend, restore, without_halves
 
 Parcel = tuple[Any, ...]

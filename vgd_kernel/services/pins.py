@@ -19,7 +19,7 @@ from vgd_kernel.model.pins import (
     is_per_call,
     truncation_of,
 )
-from vgd_kernel.model.serialise import from_jsonable
+from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.services import lossless
 
 MAX_VALUE_BYTES = 50_000_000

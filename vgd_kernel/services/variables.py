@@ -14,7 +14,7 @@ from typing import Any
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.pins import MAX_STORED_BYTES
-from vgd_kernel.model.variables import snapshot_prefix
+from vgd_kernel.model.runtime.notebook_variables import snapshot_prefix
 from vgd_kernel.services import lossless
 from vgd_kernel.services.pins import MAX_VALUE_BYTES
 
@@ -24,7 +24,7 @@ _INSTEAD = 'Write it to a file, such as Parquet, and read that with a "read tabl
 
 
 class Snapshots:
-    """Implements `vgd_kernel.model.variables.Variables` where only snapshots exist."""
+    """Implements `vgd_kernel.model.runtime.notebook_variables.Variables` where only snapshots exist."""
 
     def names(self) -> list[str]:
         """Return no names."""

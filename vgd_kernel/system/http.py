@@ -16,7 +16,7 @@ from typing import IO, Any
 from urllib.parse import urlsplit
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 
 LOOPBACK = "127.0.0.1"
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from vgd_kernel.model.javascript_companion import Sidecars
+from vgd_kernel.model.js.sidecar import Sidecars
+from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.model.variables import Variables
 from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.late import Late
 

@@ -22,7 +22,8 @@ from vgd_kernel.engine.scheduling.ports import Inbox, Port, Target
 from vgd_kernel.engine.state.context_store import NamedStore, ScopeStore
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
-from vgd_kernel.model.events import (
+from vgd_kernel.model.message import UNDEFINED, Message, clone, clone_value
+from vgd_kernel.model.telemetry.events import (
     DebugMessage,
     Displayed,
     Event,
@@ -32,7 +33,6 @@ from vgd_kernel.model.events import (
     StatusFill,
     StatusShape,
 )
-from vgd_kernel.model.message import UNDEFINED, Message, clone, clone_value
 from vgd_kernel.system.tasks import cancel_and_wait
 from vgd_kernel.testing.clock import VirtualAlarm, VirtualClock
 from vgd_kernel.testing.engines import engines

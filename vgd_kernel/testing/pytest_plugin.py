@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.model.cases import FlowCase, cases_of
+from vgd_kernel.model.document.cases import FlowCase, cases_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.testing.run_case import run_case

@@ -7,9 +7,9 @@ from dataclasses import replace as with_changes
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.debugging.recording import Recording
 from vgd_kernel.model import FlowDocument, Registry, installed
-from vgd_kernel.model.cases import ALWAYS_IGNORED, Expected, compare
+from vgd_kernel.model.document.cases import ALWAYS_IGNORED, Expected, compare
 from vgd_kernel.model.message import clone
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.testing.clock import VirtualClock
 
 

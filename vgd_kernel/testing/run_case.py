@@ -11,13 +11,13 @@ from pathlib import Path
 from vgd_kernel.app import start_run
 from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.model.cases import Expected, FlowCase, cases_of, compare, find_node
+from vgd_kernel.model.document.cases import Expected, FlowCase, cases_of, compare, find_node
 from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
-from vgd_kernel.model.events import Event, LogRecord
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.registry import Registry, installed
-from vgd_kernel.model.serialise import from_jsonable
+from vgd_kernel.model.telemetry.events import Event, LogRecord
+from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.testing.case_results import CaseResult, CaseResults
 from vgd_kernel.testing.clock import EPOCH_S, VirtualClock
 from vgd_kernel.testing.stub import Stub, with_stubs

@@ -9,11 +9,11 @@ from typing import Any
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowInvalidError
-from vgd_kernel.model.events import Event, LogRecord, StatusChanged
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, NodeSpec, Receive
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.telemetry.events import Event, LogRecord, StatusChanged
 from vgd_kernel.testing.clock import VirtualClock
 from vgd_kernel.testing.engines import engines
 

@@ -9,7 +9,7 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, FlowDocument, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.message import clone
-from vgd_kernel.model.serialise import from_jsonable
+from vgd_kernel.model.values.serialize import from_jsonable
 
 _KEPT = ("id", "z", "g", "name", "wires")
 """Keys of an entry that its stand-in takes over."""

@@ -3,7 +3,7 @@
  * bytes, what is new looks like what stands beside it. Node-RED writes one line or many; people and
  * git add a byte order mark, other line ends, other indents. A file in our canonical form stays in it.
  *
- * Twin: `vgd_kernel/model/file_style.py`, with the same cases.
+ * Twin: `vgd_kernel/model/document/file_style.py`, with the same cases.
  */
 
 import { byCodePoint, canonicalKeys, canonicalText, numberText, rankOf } from './canonical.js';

@@ -1,6 +1,6 @@
 /**
  * What stands on a node: its name, else a text made of its fields, as the node type says. The rules
- * stand in the twin, `vgd_kernel/model/labels.py`.
+ * stand in the twin, `vgd_kernel/model/catalog/labels.py`.
  */
 
 import { isObject, textOf, type Entry, type Json, type JsonObject } from './entry.js';

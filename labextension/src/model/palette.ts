@@ -44,7 +44,7 @@ export interface NodeType {
 
 export type Palette = ReadonlyMap<string, NodeType>;
 
-/** Qualifies a built-in type; the rules are in `vgd_kernel/model/type_names.py`. */
+/** Qualifies a built-in type; the rules are in `vgd_kernel/model/catalog/type_names.py`. */
 const BUILTIN_PREFIX = 'vgd:';
 
 /** A palette that lists each type once, and also finds it by its qualified name. */

@@ -1,4 +1,4 @@
-/** Answers that come in pieces are one line that grows; see `vgd_kernel/model/pieces.py`. */
+/** Answers that come in pieces are one line that grows; see `vgd_kernel/model/llm/streaming.py`. */
 
 import type { DebugEvent, RunEvent } from './frames.js';
 

@@ -1,6 +1,6 @@
 /**
  * Types of what a node type takes and gives, as far as they are certain; the twin of
- * `vgd_kernel/model/port_types.py`. What is not known fits everything.
+ * `vgd_kernel/model/catalog/port_types.py`. What is not known fits everything.
  */
 
 import { isObject, textOf, typedText, type Json } from './entry.js';

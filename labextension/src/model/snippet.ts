@@ -1,6 +1,6 @@
 /**
  * A flow as one line of text: `vgd1:` and base64url of the deflated JSON. The twin in Python is
- * `vgd_kernel/model/snippet.py`.
+ * `vgd_kernel/model/convert/snippet.py`.
  */
 
 import type { Entry } from './entry.js';

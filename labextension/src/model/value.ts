@@ -1,6 +1,6 @@
 /**
  * Values of messages as they are shown: JSON, in which marks stand for what is long or no JSON
- * (`vgd_kernel/model/preview.py`). Records of a deployment come whole, in Node-RED's forms.
+ * (`vgd_kernel/model/values/preview.py`). Records of a deployment come whole, in Node-RED's forms.
  */
 
 import { isObject, textOf, type JsonObject } from './entry.js';

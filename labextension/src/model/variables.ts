@@ -1,4 +1,4 @@
-/** Variables of a notebook as sources; see `vgd_kernel/model/variables.py`. */
+/** Variables of a notebook as sources; see `vgd_kernel/model/runtime/notebook_variables.py`. */
 
 import { isObject, textOf, type Entry, type Json } from './entry.js';
 

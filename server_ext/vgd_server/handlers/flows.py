@@ -10,10 +10,10 @@ from jupyter_server.utils import ensure_async
 from tornado import web
 
 from vgd_kernel.app import check_flow
-from vgd_kernel.model.confinement_rules import refused_nodes
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.security.confinement_rules import refused_nodes
 from vgd_server.access import allowed
 from vgd_server.base import Body, BodyError, VGDHandler
 from vgd_server.flow_files import flows_of, flows_on_disk

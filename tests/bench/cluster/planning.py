@@ -16,7 +16,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StartOn,
 )
 from vgd_kernel.features.deployments.replicas import Part
-from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard
 
 SITES = 20

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.model.typed import compile_input
+from vgd_kernel.model.values.typed_inputs import compile_input
 from vgd_kernel.testing import FakeContext
 
 INPUTS: dict[str, tuple[str, type]] = {

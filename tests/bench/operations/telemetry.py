@@ -15,7 +15,7 @@ from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, read_rule_file
 from vgd_kernel.model import installed
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.trace_context import Tracing
+from vgd_kernel.model.telemetry.tracing import Tracing
 from vgd_kernel.services.telemetry.exposition import expose
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.readings import run_samples, served_samples

@@ -27,7 +27,7 @@ from sandbox.program import Program
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import make_services
 from vgd_kernel.model import FlowDocument, Message, installed
-from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.settings import Settings
 
 POLICY = Policy(

@@ -26,8 +26,8 @@ import zmq
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.features.deployments.wires import Exchange, Peer, RunWires
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.partitions import Crossing
-from vgd_kernel.model.wires import Wires
+from vgd_kernel.model.distribution.partitions import Crossing
+from vgd_kernel.model.distribution.wires import Wires
 from vgd_kernel.services.security.curve import CurveKeys
 
 BURST = 500

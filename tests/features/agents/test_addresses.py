@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from vgd_kernel.features.agents.addresses import Address, AddressError
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.telemetry.tracing import TraceContext
 
 TRACE, SPAN = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
 PARENT = f"00-{TRACE}-{SPAN}-01"

@@ -33,8 +33,8 @@ from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note, write_no
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.authority import Authority

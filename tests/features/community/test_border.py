@@ -18,7 +18,7 @@ from waiting import until
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.js.kinds import BigInt, ErrorValue, FunctionValue, ObjectValue
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.model.network import HttpRequest
+from vgd_kernel.model.net.http import HttpRequest
 from vgd_kernel.services.nodejs.channel import join
 from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.services.nodejs.process import SCRIPTS, Launch, NodeProcess

@@ -16,9 +16,9 @@ from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.engine.planning.compile import compile_flow
 from vgd_kernel.engine.planning.islands import Guarantees, find_islands
-from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.guests import EndsWhenIdle
+from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.keeping import FileKeeper
 from vgd_kernel.services.inspection.retention import Retention

@@ -10,7 +10,7 @@ from npm_registry import FORM, NODE
 
 from vgd_kernel.features.community.installed import community_types, palette_manager
 from vgd_kernel.features.community.package_rules import PackageRules
-from vgd_kernel.model.graph import unknown_type
+from vgd_kernel.model.checks.validation import unknown_type
 from vgd_kernel.settings import secrets_folder
 
 pytestmark = pytest.mark.asyncio

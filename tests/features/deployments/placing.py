@@ -3,7 +3,7 @@
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.control.machine_events import Settled, Show, Want
 from vgd_kernel.features.deployments.replicas import Part, deployment_of
-from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard
 
 

@@ -20,8 +20,8 @@ from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.healing.dead_letters import dead_letters_in
 from vgd_kernel.model import Node, NodeSpec, Registry, installed
-from vgd_kernel.model.mqtt import MqttMessage, MqttOptions
-from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
+from vgd_kernel.model.net.mqtt import MqttMessage, MqttOptions
 from vgd_kernel.services import exact
 from vgd_kernel.services.contexts.value_file import ValueFile
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector

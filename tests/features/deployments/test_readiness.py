@@ -13,7 +13,7 @@ from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.monitoring import Readiness, drain
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.model import installed
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.telemetry.config import TelemetrySettings

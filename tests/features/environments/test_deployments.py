@@ -21,8 +21,8 @@ from vgd_kernel.features.environments.prepared import Prepared
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.model import installed
-from vgd_kernel.model.confinement import Sandboxes
-from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.model.security.confinement import Sandboxes
 from vgd_kernel.services.confinement.service import ForkedSandboxes
 from vgd_kernel.services.confinement.zygotes import close_zygotes
 

@@ -16,13 +16,13 @@ from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.nodered.processes.bonds import Bonds
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.confinement import Sandboxes
+from vgd_kernel.model.distribution.partitions import cut
+from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.model.document.staleness import definitions_of, outdated
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.events import DebugMessage
-from vgd_kernel.model.partitions import cut
-from vgd_kernel.model.placement import Placement
-from vgd_kernel.model.python_environment import PythonEnvironments
-from vgd_kernel.model.staleness import definitions_of, outdated
+from vgd_kernel.model.python.environment import PythonEnvironments
+from vgd_kernel.model.security.confinement import Sandboxes
+from vgd_kernel.model.telemetry.events import DebugMessage
 from vgd_kernel.services.confinement.service import ForkedSandboxes
 from vgd_kernel.services.confinement.zygotes import close_zygotes
 from vgd_kernel.services.store.migrations import MIGRATIONS

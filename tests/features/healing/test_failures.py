@@ -5,7 +5,7 @@ from collections import deque
 
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.features.healing.failures import MAX_HELD, Failures
-from vgd_kernel.model.wires import PoisonError
+from vgd_kernel.model.distribution.wires import PoisonError
 from vgd_kernel.services import exact
 from vgd_kernel.services.dead_letters import MOST_BYTES
 

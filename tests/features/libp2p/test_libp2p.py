@@ -18,7 +18,7 @@ from vgd_kernel.features.libp2p.identity import take_identity
 from vgd_kernel.features.libp2p.run_services import js_libp2p
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import DebugMessage, LogRecord, StatusChanged
+from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord, StatusChanged
 from vgd_kernel.services.nodejs.locked import LockedPackages
 from vgd_kernel.settings import Settings
 

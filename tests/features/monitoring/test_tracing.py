@@ -16,7 +16,7 @@ from vgd_kernel.equipment import make_services
 from vgd_kernel.features.monitoring.tracing import make_tracing
 from vgd_kernel.model import installed
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.trace_context import Tracing
+from vgd_kernel.model.telemetry.tracing import Tracing
 from vgd_kernel.nodes.network._mqtt_values import properties_of
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.services.telemetry.logs import JsonLines, log_deployments

@@ -20,8 +20,8 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.servers.extension import SeatKeeper, grouping, leading
 from vgd_kernel.features.servers.joining import join
 from vgd_kernel.features.servers.roster import Status
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.placement import Placement
 from vgd_kernel.settings import read_settings
 from vgd_kernel.system.sqlite import UnwritableError
 

@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.graph import check
+from vgd_kernel.model.checks.validation import check
 
 
 @pytest.fixture

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from model_flows import ModelFlow
 
-from vgd_kernel.model.homes import PartitionMap
-from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.distribution.partition_map import PartitionMap
+from vgd_kernel.model.distribution.placement import Placement
 
 URL = "http://model.invalid/v1"  # checks connect to nothing
 

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.model.revisions.lines import line_difference, merge_texts
-from vgd_kernel.model.revisions.merging import decide, merge
+from vgd_kernel.model.revisions.three_way import decide, merge
 
 IDS = st.sampled_from("abcde")
 ENTRIES = st.dictionaries(

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from vgd_kernel.model.revisions.difference import differences
-from vgd_kernel.model.revisions.merging import merge
+from vgd_kernel.model.revisions.three_way import merge
 
 CASES = json.loads(Path(__file__).parents[2].joinpath("web/fixtures/revisions.json").read_text())
 

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.events import DebugMessage, LogRecord
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord
 from vgd_kernel.nodes.common.debug import TOGGLE, Debug
 from vgd_kernel.testing import NodeOutcome
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.graph import check
+from vgd_kernel.model.checks.validation import check
 from vgd_kernel.nodes.common.global_config import GlobalConfig
 from vgd_kernel.nodes.function.template import Template
 from vgd_kernel.testing import run_node

@@ -8,7 +8,7 @@ import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.events import LogRecord
+from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.testing import VirtualClock
 
 pytestmark = pytest.mark.asyncio

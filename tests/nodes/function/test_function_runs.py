@@ -10,8 +10,8 @@ import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, Message, installed
-from vgd_kernel.model.events import Event, LogRecord
 from vgd_kernel.model.services import JavaScriptFactory
+from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.services.javascript import MiniRacerFactory
 
 pytestmark = pytest.mark.asyncio

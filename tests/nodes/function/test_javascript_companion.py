@@ -15,7 +15,7 @@ import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.javascript_companion import Sidecars
+from vgd_kernel.model.js.sidecar import Sidecars
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions

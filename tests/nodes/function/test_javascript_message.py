@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from tests.nodes.function.outcomes import outcome, told
 from vgd_kernel.engine import RunOptions
-from vgd_kernel.model.network import HttpRequest
+from vgd_kernel.model.net.http import HttpRequest
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.nodes.function._javascript import isolate, simple
 from vgd_kernel.nodes.function._javascript.needs import use_of_msg

@@ -12,7 +12,7 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.javascript_companion import FALLBACK_MODULES, Sidecars
+from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, Sidecars
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions

@@ -2,7 +2,7 @@
 
 import copy
 
-from vgd_kernel.model.mqtt import MqttMessage
+from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.nodes.network._mqtt_ids import PACKET_IDS, DeliveryIds
 
 

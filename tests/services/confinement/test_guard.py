@@ -26,11 +26,11 @@ from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.plan.planner import LazyPlanner
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.confinement import FOLDER, OUTPUT, Policy
 from vgd_kernel.model.errors import FlowError, NodeConfigError
-from vgd_kernel.model.events import LogRecord
-from vgd_kernel.model.guard import NO_GUARD
 from vgd_kernel.model.registry import builtin_packages
+from vgd_kernel.model.security.confinement import FOLDER, OUTPUT, Policy
+from vgd_kernel.model.security.guard import NO_GUARD
+from vgd_kernel.model.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

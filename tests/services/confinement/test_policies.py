@@ -9,10 +9,10 @@ import pytest
 from vgd_kernel import Flow
 from vgd_kernel.features.ai.nodes._signatures import declared, signature_of
 from vgd_kernel.model import installed
-from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.confinement_rules import ALWAYS, WITH_FIELD, violation_of
+from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.security.confinement import TRUSTED, Policy
+from vgd_kernel.model.security.confinement_rules import ALWAYS, WITH_FIELD, violation_of
 from vgd_kernel.nodes.function.python import Python
 from vgd_kernel.services.confinement.config import PLACES
 from vgd_kernel.services.confinement.entries import asked_by, confined

@@ -12,8 +12,8 @@ import pytest
 from waiting import wait_until
 
 from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.expand import expand
 from vgd_kernel.services.contexts import FileKeeper, StateKeeper
 from vgd_kernel.services.contexts.encoding import decode, encode
 

@@ -9,7 +9,7 @@ import pytest
 from ports import closed_port
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy

@@ -11,7 +11,7 @@ import pyarrow as pa
 import pytest
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.secrecy import conceal
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.inspection import Questions
 from vgd_kernel.services.inspection.node_data import (
     DataQuestions,

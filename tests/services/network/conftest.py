@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest_asyncio
 from patience import PATIENCE_S
 
-from vgd_kernel.model.network import HttpRequest, HttpResponse, HttpRoute
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse, HttpRoute
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 

@@ -5,7 +5,7 @@ import sys
 
 FIRST = """
 import asyncio, sys, threading
-from vgd_kernel.model.network import HttpCall
+from vgd_kernel.model.net.http import HttpCall
 from vgd_kernel.services.network.http_client import AiohttpClient
 
 class SlowDisk:

@@ -12,7 +12,7 @@ import zlib
 import pytest
 from waiting import until
 
-from vgd_kernel.model.network import HttpRoute
+from vgd_kernel.model.net.http import HttpRoute
 from vgd_kernel.services.network import http_protocol, http_server
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_protocol import HEAD_BYTES

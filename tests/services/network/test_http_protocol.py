@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from patience import PATIENCE_S
 
-from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.network.http_protocol import FlowHttpProtocol, plain_head
 
 pytestmark = pytest.mark.asyncio

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.mqtt import MqttMessage, MqttSubscription
+from vgd_kernel.model.net.mqtt import MqttMessage, MqttSubscription
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_limits import BrokerLimits
 from vgd_kernel.services.network.mqtt_outbox import MOST_ENDS, WAITING_LIMIT

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.mqtt import MqttMessage
+from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_packets import PacketReader, publish_packet, read_publish
 from vgd_kernel.services.network.mqtt_properties import pack_properties, read_properties

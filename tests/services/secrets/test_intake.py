@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from vgd_kernel.model.document.expand import environment_pairs
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.expand import environment_pairs
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore
 

@@ -13,7 +13,7 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.states.moving import StateError, look_around, settle, take
 from vgd_kernel.services.states.origin import FILE, name_of_state

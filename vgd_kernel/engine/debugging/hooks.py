@@ -13,7 +13,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.hooks import HOOKS, Hook
-from vgd_kernel.model.signatures import read_signature
+from vgd_kernel.model.python.signatures import read_signature
 
 Then = Callable[[], None]
 Failed = Callable[[str | BaseException], None]

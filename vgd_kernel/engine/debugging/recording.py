@@ -10,10 +10,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, Literal, Self
 
-from vgd_kernel.model.cases import Expected, FlowCase, Given
+from vgd_kernel.model.document.cases import Expected, FlowCase, Given
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.message import UNDEFINED, Message, clone
-from vgd_kernel.model.serialise import from_jsonable, to_jsonable
+from vgd_kernel.model.values.serialize import from_jsonable, to_jsonable
 
 VERSION = 1
 

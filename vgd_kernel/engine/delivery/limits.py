@@ -22,9 +22,9 @@ from typing import Any
 from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.scheduling.ports import Target
+from vgd_kernel.model.document.expand import Expanded
+from vgd_kernel.model.document.queue_limits import QueueLimit, queue_limit
 from vgd_kernel.model.errors import NodeConfigError, QueueFullError
-from vgd_kernel.model.expand import Expanded
-from vgd_kernel.model.limits import QueueLimit, queue_limit
 from vgd_kernel.model.message import Message
 
 NEVER = sys.maxsize

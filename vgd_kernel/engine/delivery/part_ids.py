@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
-from vgd_kernel.model.holding import derived_id
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.runtime.buffering import derived_id
 
 Counts = dict[int, int]
 """For each output, the position of the latest message that was sent for an input."""

@@ -12,8 +12,8 @@ from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.scheduling.ports import Inbox, Port, Target
 from vgd_kernel.engine.scheduling.sampling import Samples
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.model.document.node_names import display_name, name_and_type
 from vgd_kernel.model.message import SENDER, Message
-from vgd_kernel.model.node_names import display_name, name_and_type
 
 Tap = Callable[[Message], None]
 

@@ -21,11 +21,11 @@ from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
+from vgd_kernel.model.document.graphs import DONE, GraphShape
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.graphs import DONE, GraphShape
+from vgd_kernel.model.llm.questions import Question
+from vgd_kernel.model.llm.streaming import END, piece_of
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.people import Question
-from vgd_kernel.model.pieces import END, piece_of
 from vgd_kernel.model.registry import canonical_type
 
 _SILENT = frozenset({"batch", "csv", "debug", "join", "rbe", "sort", "split", "switch", "xml"})
@@ -70,7 +70,7 @@ class Outcome:
 
 
 class GraphSteps:
-    """The steps of one graph; implements `vgd_kernel.model.graphs.StepReports`."""
+    """The steps of one graph; implements `vgd_kernel.model.document.graphs.StepReports`."""
 
     def __init__(self, world: World, start: str) -> None:
         self._world = world

@@ -1,4 +1,4 @@
-"""Connects a run to the Node.js host of its community nodes (`vgd_kernel.model.guests`)."""
+"""Connects a run to the Node.js host of its community nodes (`vgd_kernel.model.catalog.community`)."""
 
 from __future__ import annotations
 
@@ -17,17 +17,23 @@ from vgd_kernel.engine.planning.islands import Guarantees, Islands, find_islands
 from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
 from vgd_kernel.engine.state.context_loans import Loans
-from vgd_kernel.model.confinement import TRUSTED, Policy
+from vgd_kernel.model.catalog.community import (
+    Host,
+    Interest,
+    NodeRedDemand,
+    StandingPackages,
+    WatchState,
+)
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import LogLevel
-from vgd_kernel.model.faults import START_LIMIT_S
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.folders import NO_FOLDER, FlowFolder
-from vgd_kernel.model.guests import Host, Interest, NodeRedDemand, StandingPackages, WatchState
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
+from vgd_kernel.model.security.confinement import TRUSTED, Policy
 from vgd_kernel.model.services import FlowLimits
+from vgd_kernel.model.telemetry.events import LogLevel
+from vgd_kernel.model.telemetry.faults import START_LIMIT_S
 
 _LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-listener"})
 _IDLE_POLL_S = 0.02

@@ -26,19 +26,25 @@ from vgd_kernel.engine.execution.world import Closer, World
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
-from vgd_kernel.model.confinement import TRUSTED
-from vgd_kernel.model.confinement_rules import is_allowed
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
+from vgd_kernel.model.distribution.placement import placement_of
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.events import DebugMessage, Displayed, LogLevel, StatusFill, StatusShape
-from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.guard import Guard
-from vgd_kernel.model.holding import Deliveries, Release
+from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.pieces import Pieces
-from vgd_kernel.model.placement import placement_of
-from vgd_kernel.model.platform_context import StreamObserver
+from vgd_kernel.model.runtime.buffering import Deliveries, Release
+from vgd_kernel.model.runtime.platform_context import StreamObserver
+from vgd_kernel.model.security.confinement import TRUSTED
+from vgd_kernel.model.security.confinement_rules import is_allowed
+from vgd_kernel.model.security.guard import Guard
+from vgd_kernel.model.telemetry.events import (
+    DebugMessage,
+    Displayed,
+    LogLevel,
+    StatusFill,
+    StatusShape,
+)
+from vgd_kernel.model.telemetry.faults import Fault
 
 ServiceT = TypeVar("ServiceT")
 
@@ -402,7 +408,7 @@ class NodeContext(CooperationMixin):
         """Return the step runner for the graph that this node starts."""
         return GraphSteps(self._world, self.id)
 
-    # `vgd_kernel.model.platform_context.ObserverContext`
+    # `vgd_kernel.model.runtime.platform_context.ObserverContext`
 
     def configs(self) -> Mapping[str, Node]:
         """Return the config of each node that runs here."""

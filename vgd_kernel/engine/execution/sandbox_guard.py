@@ -17,7 +17,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.confinement import (
+from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.runtime.folders import folder_of
+from vgd_kernel.model.security.confinement import (
     FOLDER,
     OUTPUT,
     TRUSTED,
@@ -25,9 +27,7 @@ from vgd_kernel.model.confinement import (
     SandboxError,
     how_to_grant,
 )
-from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.folders import folder_of
-from vgd_kernel.model.guard import Guard
+from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.system.paths import is_plain_name, may_be_inside
 
 OUTPUT_FOLDER = "output"

@@ -19,9 +19,9 @@ from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.errors import QueueFullError
-from vgd_kernel.model.events import StatusChanged, StatusFill
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.pipeline import Pipeline
+from vgd_kernel.model.runtime.pipeline import Pipeline
+from vgd_kernel.model.telemetry.events import StatusChanged, StatusFill
 
 logger = logging.getLogger(__name__)
 

@@ -36,9 +36,9 @@ from vgd_kernel.engine.planning.order import OrderAnalysis
 from vgd_kernel.engine.planning.readers import Readers
 from vgd_kernel.engine.reporting.routing import Routing
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.registry import Registry
 
 

@@ -6,11 +6,11 @@ import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
-from vgd_kernel.model.code_paths import python_paths
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.python_environment import Installation, PythonEnvironments, declarations
+from vgd_kernel.model.python.code_analysis import python_paths
+from vgd_kernel.model.python.environment import Installation, PythonEnvironments, declarations
 
 
 async def open_installation(

@@ -33,18 +33,18 @@ from vgd_kernel.engine.scheduling.scheduler import CHUNK, Scheduler
 from vgd_kernel.engine.scheduling.streams import MessageStream
 from vgd_kernel.engine.scheduling.timers import run_timer
 from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch
-from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.confinement_rules import check_allowed
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.document.expand import STATUS_TYPE
 from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
-from vgd_kernel.model.events import status_arguments
-from vgd_kernel.model.expand import STATUS_TYPE
-from vgd_kernel.model.inspection import inspect
+from vgd_kernel.model.js.inspection import inspect
 from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.pipeline import Pipeline
-from vgd_kernel.model.python_environment import Installation, python_sources
+from vgd_kernel.model.python.environment import Installation, python_sources
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.runtime.pipeline import Pipeline
+from vgd_kernel.model.security.confinement import TRUSTED, Policy
+from vgd_kernel.model.security.confinement_rules import check_allowed
+from vgd_kernel.model.telemetry.events import status_arguments
 
 MAX_UNSHARED = 2
 """With more wires than this, several receivers may share one clone."""

@@ -10,7 +10,7 @@ from vgd_kernel.engine.delivery.limits import Load
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
-from vgd_kernel.model.limits import QueuePolicy
+from vgd_kernel.model.document.queue_limits import QueuePolicy
 
 _MAX_MEASURED = 256
 """The number of queued messages that are measured; the others are assumed to have their mean size.

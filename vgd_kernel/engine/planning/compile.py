@@ -12,19 +12,19 @@ from typing import Any, cast
 import msgspec
 
 from vgd_kernel.engine.planning.environment import Environment
-from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy
+from vgd_kernel.model.catalog.community import Guest
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.checks.validation import missing_target, unknown_type
+from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
+from vgd_kernel.model.document.graphs import cut_graphs
+from vgd_kernel.model.document.queue_limits import check_limits
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import NodeConfigError, Problem
-from vgd_kernel.model.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.graph import missing_target, unknown_type
-from vgd_kernel.model.graphs import cut_graphs
-from vgd_kernel.model.guests import Guest
-from vgd_kernel.model.limits import check_limits
-from vgd_kernel.model.literal_secrets import conceal_literals
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.model.wiring import wires_of
+from vgd_kernel.model.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
+from vgd_kernel.model.security.literal_secrets import conceal_literals
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,8 +14,8 @@ from itertools import compress, islice
 from operator import is_not
 from typing import Any, Literal
 
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.wiring import wires_of
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.wiring import wires_of
 
 DeployKind = Literal["full", "flows", "nodes"]
 """Restart everything, the changed nodes and those wired to them, or only the changed nodes."""

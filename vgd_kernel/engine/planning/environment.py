@@ -16,14 +16,14 @@ from datetime import datetime
 from typing import Any, cast
 
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.document.expand import Expanded, environment_pairs
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.expand import Expanded, environment_pairs
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.model.secrecy import conceal
-from vgd_kernel.model.typed import constant_input
+from vgd_kernel.model.security.redaction import conceal
+from vgd_kernel.model.values.typed_inputs import constant_input
 
 logger = logging.getLogger(__name__)
 

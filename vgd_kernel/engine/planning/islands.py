@@ -14,11 +14,11 @@ from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.catalog.community import Guest
+from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in, uses_global
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.node_names import display_name, name_and_type
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.guests import Guest
-from vgd_kernel.model.node_names import display_name, name_and_type
-from vgd_kernel.model.reach import calls_by_name, texts_in, uses_global
 
 _HOLDING = frozenset({"batch", "csv", "delay", "join", "rbe", "sort", "split", "trigger"})
 FILE_TYPES = frozenset({"exec", "file", "file in", "watch"})

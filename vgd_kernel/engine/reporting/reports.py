@@ -14,8 +14,10 @@ from vgd_kernel.engine.reporting.readiness import Readiness
 from vgd_kernel.engine.reporting.routing import MAX_CATCHES, Routing
 from vgd_kernel.engine.reporting.tracer import Tracer
 from vgd_kernel.engine.scheduling.clock import Clock
+from vgd_kernel.model.document.node_names import display_name
 from vgd_kernel.model.errors import FlowError, Problem, ThrownError
-from vgd_kernel.model.events import (
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.telemetry.events import (
     Event,
     LogLevel,
     LogRecord,
@@ -24,8 +26,6 @@ from vgd_kernel.model.events import (
     StatusFill,
     StatusShape,
 )
-from vgd_kernel.model.message import Message
-from vgd_kernel.model.node_names import display_name
 
 logger = logging.getLogger(__name__)
 

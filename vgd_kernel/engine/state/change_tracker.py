@@ -19,9 +19,9 @@ from typing import Any, Protocol, cast
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.state.snapshot import HELD
-from vgd_kernel.model.holding import Backlog, placeholder
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.network import HttpResponse
+from vgd_kernel.model.net.http import HttpResponse
+from vgd_kernel.model.runtime.buffering import Backlog, placeholder
 
 logger = logging.getLogger(__name__)
 

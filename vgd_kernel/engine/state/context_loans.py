@@ -15,8 +15,8 @@ from typing import Any
 
 from vgd_kernel.engine.state.context_store import CommittedStore, NamedStore
 from vgd_kernel.engine.state.contexts import Contexts
-from vgd_kernel.model.context_backend import ScopeId
 from vgd_kernel.model.message import UNDEFINED, clone_value
+from vgd_kernel.model.runtime.context_stores import ScopeId
 
 
 @dataclass(slots=True)

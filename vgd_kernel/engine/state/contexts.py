@@ -20,11 +20,11 @@ from vgd_kernel.engine.state.context_store import (
 from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.engine.state.snapshot import HELD, fingerprint, make_snapshot
 from vgd_kernel.model.context import DEFAULT_STORE, Scope
-from vgd_kernel.model.context_backend import REPLICATED, ContextBackend, ScopeId, is_declared
-from vgd_kernel.model.expand import Expanded
-from vgd_kernel.model.holding import group_in, message_in
+from vgd_kernel.model.document.expand import Expanded
+from vgd_kernel.model.llm.questions import DURABLE_PREFIX
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.model.people import DURABLE_PREFIX
+from vgd_kernel.model.runtime.buffering import group_in, message_in
+from vgd_kernel.model.runtime.context_stores import REPLICATED, ContextBackend, ScopeId, is_declared
 
 logger = logging.getLogger(__name__)
 

@@ -17,7 +17,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.model.table_values import native_value
+from vgd_kernel.model.values.table_values import native_value
 
 logger = logging.getLogger(__name__)
 

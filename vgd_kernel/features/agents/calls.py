@@ -15,10 +15,10 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
 from vgd_kernel.features.agents.addresses import Address
-from vgd_kernel.model.circuits import BreakerPolicy
 from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.runtime.circuits import BreakerPolicy
+from vgd_kernel.model.security.redaction import redact
 
 MEGABYTE = 1024 * 1024
 

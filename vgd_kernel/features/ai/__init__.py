@@ -1,16 +1,16 @@
 """Language models in flows: chats, agents with tools, and LangGraph graphs.
 
 Slow nodes share one contract (`vgd_kernel.model.context`): a concurrency limit, an output
-order, cancellation of a single message, streamed answers (`vgd_kernel.model.pieces`) and a client
-shared through a config node. The *chat model* node owns that client. Every source of tools (a wired
-part of a flow, an MCP server, an A2A agent) shares a ``Toolbox`` (`vgd_kernel.model.tools`), so an
-agent uses them all alike. Once retrieved text has entered a conversation, a tool that changes
-something needs a person's approval.
+order, cancellation of a single message, streamed answers (`vgd_kernel.model.llm.streaming`) and a
+client shared through a config node. The *chat model* node owns that client. Every source of tools
+(a wired part of a flow, an MCP server, an A2A agent) shares a ``Toolbox``
+(`vgd_kernel.model.llm.tools`), so an agent uses them all alike. Once retrieved text has entered a
+conversation, a tool that changes something needs a person's approval.
 
-Nothing runs while a person is asked (`vgd_kernel.model.people`). The question keeps the message and
-the progress as plain data in the node's state, which is persisted and moves with a deployment. A
-drawn graph is cut out of the wires when the flow is compiled (`graph_model`); LangGraph picks the
-next step, and the steps remain ordinary nodes of the run.
+Nothing runs while a person is asked (`vgd_kernel.model.llm.questions`). The question keeps the
+message and the progress as plain data in the node's state, which is persisted and moves with a
+deployment. A drawn graph is cut out of the wires when the flow is compiled (`graph_model`);
+LangGraph picks the next step, and the steps remain ordinary nodes of the run.
 
 - `chat_models`: the interface that nodes see.
 - `models`: its implementation with LangChain. `models.client` applies the cache, the budget, the

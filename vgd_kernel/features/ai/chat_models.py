@@ -15,7 +15,7 @@ from typing import Any, Literal, Protocol, get_args, runtime_checkable
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PeerError
-from vgd_kernel.model.tools import Tool
+from vgd_kernel.model.llm.tools import Tool
 
 Turn = dict[str, Any]
 """One message of a conversation, as plain data.

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator
 
 from vgd_kernel.features.ai.graph_model import is_drawn, side_entrances
 from vgd_kernel.model.checks.view import Entry, View, make_problem
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.expand import expand
 
 NEED_KEY = ("openai", "anthropic", "azure", "gemini", "openrouter")
 """Providers that require an API key."""

@@ -13,10 +13,10 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol, runtime_checkable
 
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.document.expand import STATUS_TYPE, Expanded
+from vgd_kernel.model.document.graphs import DONE, GraphShape
 from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.expand import STATUS_TYPE, Expanded
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.graphs import DONE, GraphShape
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.registry import has_type, installed
 

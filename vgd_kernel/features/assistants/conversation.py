@@ -22,8 +22,8 @@ from vgd_kernel.features.assistants.flow_tools import TOOLS, edit_open_flow
 from vgd_kernel.model import Context, Message, Node, NodeSpec
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.schemas import Validator
-from vgd_kernel.model.tools import Tool, ToolResult
+from vgd_kernel.model.llm.schemas import Validator
+from vgd_kernel.model.llm.tools import Tool, ToolResult
 
 AGENT, ANSWER = "assistant:agent", "assistant:answer"
 _TAB, _TOOLBOX = "assistant:tab", "assistant:tools"

@@ -8,7 +8,7 @@ from itertools import islice
 from typing import Any
 
 from vgd_kernel.features.assistants.privacy import Privacy
-from vgd_kernel.model.deferred import Deferred
+from vgd_kernel.model.values.deferred import Deferred
 from vgd_kernel.services.inspection.node_data import NodeData
 from vgd_kernel.services.inspection.table_view import DeferredView, TableView, is_table
 

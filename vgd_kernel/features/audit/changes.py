@@ -10,8 +10,8 @@ from fnmatch import fnmatchcase
 from typing import Any
 
 from vgd_kernel.features.audit.chain import Entry, first_break
+from vgd_kernel.features.audit.periods import bounds
 from vgd_kernel.features.audit.subjects import subject_of
-from vgd_kernel.model.periods import bounds
 
 FILTERS = ("since", "until", "during", "who", "thing", "space")
 """What can be asked for, in a query and on the command line."""

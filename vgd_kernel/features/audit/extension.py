@@ -28,7 +28,7 @@ from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.audit.subjects import Subject, subject_of
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.secretless import without_secrets
+from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.settings import state_folder
 
 MOST_NAME = 200

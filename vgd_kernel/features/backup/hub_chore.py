@@ -12,7 +12,7 @@ from vgd_kernel.features.backup.command import BackupCommand
 from vgd_kernel.features.backup.plans import read_plan, write_plan
 from vgd_kernel.features.hub.spaces.hub_note import HubNote
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.sizes import size_text
+from vgd_kernel.model.units.sizes import size_text
 from vgd_kernel.settings import process_environment
 
 logger = logging.getLogger("vgd_server.hub.chores")  # logging configurations name it

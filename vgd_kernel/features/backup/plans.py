@@ -41,7 +41,7 @@ class HubPlan(BaseModel):
     """When and how the service backs its hub up.
 
     Attributes:
-        cron: See `vgd_kernel.model.cron`.
+        cron: See `vgd_kernel.model.units.cron`.
         timezone: IANA name of the zone that it is meant in.
         order: Its paths are relative to the hub's folder, unless they are absolute.
         since: When it was made or last followed, in seconds since the epoch.

@@ -23,7 +23,7 @@ from vgd_kernel.features.backup.targets import Target, refuse_occupied
 from vgd_kernel.features.hub.spaces.home import Account
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.sizes import size_text
+from vgd_kernel.model.units.sizes import size_text
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.states import origin
 

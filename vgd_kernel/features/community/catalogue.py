@@ -1,4 +1,4 @@
-"""The node types of the installed npm packages; implements `model.guests.GuestTypes`."""
+"""The node types of the installed npm packages; implements `model.catalog.community.GuestTypes`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from vgd_kernel.model.errors import PlatformError
 
 if TYPE_CHECKING:
     from vgd_kernel.features.community.installation import Installation
-    from vgd_kernel.model.guests import Guest, Host, RunView
+    from vgd_kernel.model.catalog.community import Guest, Host, RunView
 
 
 class Catalogue:

@@ -1,4 +1,4 @@
-"""The Node.js process that runs the islands of one run; implements `model.guests.Host`.
+"""The Node.js process that runs the islands of one run; implements `model.catalog.community.Host`.
 
 It runs while there is a hosted node or a standing package. Each message from Python is a task of
 the run until Node.js has handled all that came of it, so queue limits and acknowledgements between
@@ -29,15 +29,15 @@ from vgd_kernel.features.community.renewals import Renewals
 from vgd_kernel.features.community.reports import Reports, with_live_parts
 from vgd_kernel.features.community.seats import Delivery, Seat, Seats
 from vgd_kernel.features.community.web_routes import early_claims
-from vgd_kernel.model.code_paths import quoted_paths
+from vgd_kernel.model.catalog.community import EndsWhenIdle, Guest, RunView, WatchState
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
-from vgd_kernel.model.folders import NO_FOLDER
-from vgd_kernel.model.guests import EndsWhenIdle, Guest, RunView, WatchState
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.module_rules import module_rules
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.node import Node, Receive
-from vgd_kernel.model.platform_context import PlatformContext
+from vgd_kernel.model.python.code_analysis import quoted_paths
+from vgd_kernel.model.runtime.folders import NO_FOLDER
+from vgd_kernel.model.runtime.platform_context import PlatformContext
+from vgd_kernel.model.security.module_rules import module_rules
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.services.nodejs.process import Ending, Handlers, NodeProcess
 from vgd_kernel.system.process import Restarts

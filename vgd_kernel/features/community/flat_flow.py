@@ -12,10 +12,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.catalog.community import RunView
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry, strings_in
-from vgd_kernel.model.folders import FlowFolder
-from vgd_kernel.model.guests import RunView
+from vgd_kernel.model.runtime.folders import FlowFolder
 
 CORE_PACKAGE = "node-red"
 

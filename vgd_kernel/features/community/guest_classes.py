@@ -16,8 +16,8 @@ from pydantic import ConfigDict, Field, create_model
 from vgd_kernel.features.community.forms import OwnForm
 from vgd_kernel.features.community.help_text import markdown
 from vgd_kernel.features.community.packages import Package
-from vgd_kernel.model.guests import Guest, PackageOrigin
-from vgd_kernel.model.labels import Label
+from vgd_kernel.model.catalog.community import Guest, PackageOrigin
+from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.node import FindService, NodeSpec, OutputsFrom
 from vgd_kernel.services.nodejs.executable import NoNodeJsError
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Self
 
-from vgd_kernel.model.module_rules import passes
+from vgd_kernel.model.security.module_rules import passes
 
 
 @dataclass(frozen=True, slots=True)

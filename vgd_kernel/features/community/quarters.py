@@ -13,7 +13,7 @@ from typing import Any
 from vgd_kernel.features.community.installation import SCRIPTS, Installation
 from vgd_kernel.features.community.web import Relay
 from vgd_kernel.features.community.web_routes import WebRoutes
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.nodejs.process import Launch
 from vgd_kernel.system.sockets import private_address
 

@@ -9,8 +9,8 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.guests import RunView
 from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.process import Handlers, NodeProcess
 from vgd_kernel.system.rpc import take_frames

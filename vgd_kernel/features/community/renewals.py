@@ -16,10 +16,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Protocol
 
+from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.guests import RunView
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.secrecy import conceal
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 

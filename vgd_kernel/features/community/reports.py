@@ -6,14 +6,14 @@ from collections.abc import Callable, Sequence
 from typing import Any, get_args
 from weakref import WeakKeyDictionary
 
+from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import LogLevel, StatusFill, StatusShape
-from vgd_kernel.model.guests import RunView
 from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.js.values import to_json_text, to_text
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.network import Body, HttpRequest, HttpResponse
-from vgd_kernel.model.platform_context import PlatformContext
+from vgd_kernel.model.net.http import Body, HttpRequest, HttpResponse
+from vgd_kernel.model.runtime.platform_context import PlatformContext
+from vgd_kernel.model.telemetry.events import LogLevel, StatusFill, StatusShape
 from vgd_kernel.services.nodejs.process import Handlers
 
 _FILLS: dict[str, StatusFill] = {"gray": "grey", **{fill: fill for fill in get_args(StatusFill)}}

@@ -11,12 +11,12 @@ from typing import Any
 from vgd_kernel.features.community.culprits import Culprit
 from vgd_kernel.features.community.flat_flow import CORE_CONFIGS, CORE_PACKAGE
 from vgd_kernel.features.community.reports import NodeJsError
-from vgd_kernel.model.events import StatusFill
+from vgd_kernel.model.catalog.community import Guest, RunView
 from vgd_kernel.model.flow import Entry, strings_in
-from vgd_kernel.model.guests import Guest, RunView
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, config_references
-from vgd_kernel.model.platform_context import PlatformContext
+from vgd_kernel.model.runtime.platform_context import PlatformContext
+from vgd_kernel.model.telemetry.events import StatusFill
 from vgd_kernel.services.nodejs.process import Ending
 
 MOST_ENDS = 3

@@ -20,7 +20,7 @@ import httptools
 
 from vgd_kernel.features.community.web_sockets import Handover, relay_socket
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.layers import NEXT, adding_headers
 from vgd_kernel.services.network.tunnel import MOST_IDLE, Streams, refuse

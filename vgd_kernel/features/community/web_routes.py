@@ -11,7 +11,7 @@ from typing import Any
 from vgd_kernel.features.community.web import Relay
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.network import AsgiApp, HttpRoute, HttpServer
+from vgd_kernel.model.net.http import AsgiApp, HttpRoute, HttpServer
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.routes import below

@@ -22,7 +22,7 @@ from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.transfer import send_file, send_wheel
 from vgd_kernel.features.environments.uv import PackageError
-from vgd_kernel.model.python_environment import Entries
+from vgd_kernel.model.python.environment import Entries
 from vgd_kernel.services.cluster.card import ENVIRONMENTS
 from vgd_kernel.services.store import Store
 

@@ -15,11 +15,11 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 
+from vgd_kernel.model.distribution.partition_map import MAIN, is_node, texts_of
+from vgd_kernel.model.distribution.partitions import Crossing, Cut, Partition, needed
+from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.homes import MAIN, is_node, texts_of
-from vgd_kernel.model.partitions import Crossing, Cut, Partition, needed
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.wiring import STRUCTURAL_TYPES
 
 SLOTS = 256
 

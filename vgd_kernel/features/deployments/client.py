@@ -13,11 +13,11 @@ from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout
 from vgd_kernel.model.errors import FlowError, ServerError
-from vgd_kernel.model.faults import SOURCES_S, shown
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.python_environment import ENVIRONMENT_TYPE, build_progress
+from vgd_kernel.model.python.environment import ENVIRONMENT_TYPE, build_progress
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.model.telemetry.faults import SOURCES_S, shown
+from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
 from vgd_kernel.services.request_values import environment_strings
 
@@ -69,7 +69,7 @@ class DeploymentCalls(BaseClient):
             name: The deployment name.
             entries: The flow's entries.
             placement: The worker requirements: ``labels``, ``resources``, ``replicas``,
-                ``partition_key``; see `vgd_kernel.model.placement`. Unchanged if None.
+                ``partition_key``; see `vgd_kernel.model.distribution.placement`. Unchanged if None.
             environment: Environment variables for the nodes. Unchanged if None.
             strict: Do not start the flow if it has any problem. The current revision keeps running.
             kind: What to restart in a running deployment.

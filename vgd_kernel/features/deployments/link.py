@@ -17,7 +17,7 @@ from vgd_kernel.features.deployments.heartbeat import is_running, watch_heartbea
 from vgd_kernel.features.deployments.uplink.pace import METERED, PACES
 from vgd_kernel.model import errors
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
 from vgd_kernel.services.network.tunnel import Streams, enter_tunnel, open_tunnel
 from vgd_kernel.services.security.reasons import JOIN, tls_reason

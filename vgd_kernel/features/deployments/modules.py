@@ -12,11 +12,11 @@ from pathlib import Path
 
 from vgd_kernel.features.deployments.packages import NODEJS, as_modules, needed_packages
 from vgd_kernel.features.deployments.planner import DASK, IN_FOLDER
-from vgd_kernel.model.confinement import SANDBOX_TYPE
+from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.python_environment import declarations
+from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.registry import GROUP, Registry, has_type, installed
-from vgd_kernel.model.type_names import BUILTIN_PREFIX
+from vgd_kernel.model.security.confinement import SANDBOX_TYPE
 from vgd_kernel.services.cluster.card import WorkerCard
 
 ENVIRONMENTS = "support for Python environments (upgrade VisualGridDev)"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.literal_secrets import references_in
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.security.literal_secrets import references_in
 from vgd_kernel.services.base_client import BaseClient
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import has_moved_mark, has_moved_secrets, place_of

@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.planner import DASK, IN_FOLDER
+from vgd_kernel.model.catalog.community import Guest, GuestTypes
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.guests import Guest, GuestTypes
 from vgd_kernel.model.registry import Registry, installed
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.features.deployments.canary import SHIFT
 from vgd_kernel.features.deployments.probe import Probe
-from vgd_kernel.model.expand import LISTENERS
+from vgd_kernel.model.document.expand import LISTENERS
 from vgd_kernel.services.inspection import Inspection
 
 SLOW_MS = tuple(step * 10**power for power in range(5) for step in (1, 1.5, 2, 2.5, 3, 4, 5, 6, 8))

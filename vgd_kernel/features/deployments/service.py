@@ -56,12 +56,12 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable, R
 from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.settings import EnvironmentSettings
+from vgd_kernel.model.distribution.placement import MAX_REPLICAS, Placement
+from vgd_kernel.model.document.expand import environment_pairs
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.expand import environment_pairs
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.placement import MAX_REPLICAS, Placement
-from vgd_kernel.model.python_environment import declarations
+from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.access import Access

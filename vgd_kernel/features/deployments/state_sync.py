@@ -25,7 +25,7 @@ from vgd_kernel.engine.state.change_tracker import LOGS
 from vgd_kernel.engine.state.custody import RECEIPTS
 from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
 from vgd_kernel.features.deployments.table_chunks import encode_chunk
-from vgd_kernel.model.context_backend import REPLICATED
+from vgd_kernel.model.runtime.context_stores import REPLICATED
 from vgd_kernel.services.contexts.keeping import StateKeeper
 
 logger = logging.getLogger(__name__)

@@ -1,6 +1,6 @@
 """The metrics of devices. Unlike those of workers, they remain while a device is offline."""
 
-from vgd_kernel.model.metric import Metric
+from vgd_kernel.model.telemetry.metric import Metric
 
 _DEVICE = ("device",)
 

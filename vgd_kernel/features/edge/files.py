@@ -13,9 +13,9 @@ import msgspec
 
 from vgd_kernel.features.edge.cache import DiskCache
 from vgd_kernel.features.edge.outbox import Outbox
+from vgd_kernel.model.distribution.placement import MAX_REPLICAS
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.placement import MAX_REPLICAS
 from vgd_kernel.services.parcels import PORTABLE, Packer, Unpacker, join
 
 MOST_BYTES = 64 << 20

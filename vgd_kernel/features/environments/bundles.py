@@ -14,8 +14,8 @@ from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.nodes.python_environment import PythonEnvironment
 from vgd_kernel.features.environments.uv import PackageError
-from vgd_kernel.model.code_paths import python_paths
-from vgd_kernel.model.python_environment import Entries, declarations, python_sources
+from vgd_kernel.model.python.code_analysis import python_paths
+from vgd_kernel.model.python.environment import Entries, declarations, python_sources
 from vgd_kernel.system.live_files import is_side_file, open_content
 
 MAX_BYTES, MAX_FILES = 100_000_000, 2000

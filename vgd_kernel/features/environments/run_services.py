@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.model.python_environment import UNDECLARED, Installation, PythonEnvironments
+from vgd_kernel.model.python.environment import UNDECLARED, Installation, PythonEnvironments
 from vgd_kernel.services.late import Late
 from vgd_kernel.settings import Settings
 

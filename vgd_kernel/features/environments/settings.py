@@ -6,7 +6,7 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from vgd_kernel.model.times import Days
+from vgd_kernel.model.units.times import Days
 
 
 class EnvironmentSettings(BaseModel):

@@ -17,7 +17,7 @@ from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_replica
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
-from vgd_kernel.model.holding import group_in, loss_in, message_in
+from vgd_kernel.model.runtime.buffering import group_in, loss_in, message_in
 from vgd_kernel.services.dead_letters import dead_letter
 
 if TYPE_CHECKING:

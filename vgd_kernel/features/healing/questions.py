@@ -8,8 +8,8 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.features.healing.failures import Failures
 from vgd_kernel.features.healing.inventory import take_inventory
-from vgd_kernel.model import circuits
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.runtime import circuits
 from vgd_kernel.services import exact
 from vgd_kernel.services.inspection import Ask, Inspection
 

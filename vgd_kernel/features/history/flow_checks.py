@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from vgd_kernel.model.checks.view import View, make_problem
+from vgd_kernel.model.document.history_limits import history_setting, read_limits
 from vgd_kernel.model.errors import FlowError, Problem
-from vgd_kernel.model.history import history_setting, read_limits
 
 
 def check(view: View) -> Iterator[Problem]:

@@ -16,8 +16,8 @@ from vgd_kernel.features.history.store import MessageHistoryTable
 from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, value_names
 from vgd_kernel.features.jobs.run_history.values import HistoryError
+from vgd_kernel.model.document.history_limits import HistoryLimits, history_limits
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.history import HistoryLimits, history_limits
 from vgd_kernel.model.registry import installed
 from vgd_kernel.system.tasks import cancel_and_wait, every
 

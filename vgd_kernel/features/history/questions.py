@@ -15,8 +15,8 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.node_recorder import NodeRecorder, RunRecord
+from vgd_kernel.model.document.history_limits import history_limits
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.history import history_limits
 from vgd_kernel.services.inspection import Inspection
 
 Json = dict[str, Any]

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Any
 
-from vgd_kernel.model.history import HistoryLimits
+from vgd_kernel.model.document.history_limits import HistoryLimits
 from vgd_kernel.system.sqlite import Database
 
 Json = dict[str, Any]

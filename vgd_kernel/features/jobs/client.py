@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.jobs.model import ENDED
 from vgd_kernel.model.errors import FlowError, ServerError
-from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
 from vgd_kernel.services.local_zone import with_zone
 

@@ -20,8 +20,8 @@ from vgd_kernel.features.jobs.running.folder import RETRIED, RUNS
 from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.model.document.history_limits import HistoryLimits, history_limits
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.history import HistoryLimits, history_limits
 from vgd_kernel.services.run_record import HISTORY
 
 MAX_JOB_BYTES = 1_000_000_000

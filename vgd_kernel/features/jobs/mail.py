@@ -19,8 +19,8 @@ from pydantic import Base64Bytes, BaseModel, Field
 
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import FlowError, PeerError, PlatformError
-from vgd_kernel.model.hosts import is_loopback
-from vgd_kernel.model.tls import relax_x509_checks
+from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.model.net.tls import relax_x509_checks
 
 TIMEOUT_S = 20.0
 """Timeout for the mail server."""

@@ -12,8 +12,8 @@ from typing import Annotated, Any, Literal
 
 from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, model_serializer
 
-from vgd_kernel.model.placement import Placement
-from vgd_kernel.model.times import OptionalDays, OptionalSeconds, Seconds, exact_duration
+from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.model.units.times import OptionalDays, OptionalSeconds, Seconds, exact_duration
 
 RunState = Literal["queued", "running", "succeeded", "failed", "cancelled", "skipped"]
 
@@ -64,7 +64,7 @@ class CronTrigger(TimeTrigger):
 
     Attributes:
         cron: Five fields (minute hour day month weekday), a word such as ``@daily``; see
-            `vgd_kernel.model.cron`.
+            `vgd_kernel.model.units.cron`.
         timezone: IANA name of the zone that the text is meant in, as ``Europe/Berlin``.
     """
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr
 
-from vgd_kernel.model.times import Seconds, WholeSeconds
+from vgd_kernel.model.units.times import Seconds, WholeSeconds
 
 KERNEL_START_S = 300
 """Default startup timeout for kernels; the usual 60 s are short for a shared disk."""

@@ -15,8 +15,8 @@ from vgd_kernel.features.jobs.model import (
     OnceTrigger,
     TimeTrigger,
 )
-from vgd_kernel.model.cron import next_time, read_cron
 from vgd_kernel.model.errors import ExpressionError, FlowError
+from vgd_kernel.model.units.cron import next_time, read_cron
 
 _YEAR_9999 = 253_370_764_800
 

@@ -23,7 +23,7 @@ from vgd_kernel.features.jobs.model import JobRun, TopicTrigger
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.store.triggers import JobMessageTable
-from vgd_kernel.model.mqtt import (
+from vgd_kernel.model.net.mqtt import (
     MqttClient,
     MqttConnector,
     MqttMessage,
@@ -31,7 +31,7 @@ from vgd_kernel.model.mqtt import (
     MqttSubscription,
     matcher,
 )
-from vgd_kernel.model.tls import relax_x509_checks
+from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.services.store import Store
 
 logger = logging.getLogger(__name__)

@@ -39,10 +39,10 @@ from vgd_kernel.features.jobs.running.targets import (
 )
 from vgd_kernel.features.jobs.timetable import CronError, due_text, next_cron, zone
 from vgd_kernel.model.errors import FlowError, wanted
-from vgd_kernel.model.literal_secrets import references_in, replace_literals
-from vgd_kernel.model.mqtt import can_subscribe
+from vgd_kernel.model.net.mqtt import can_subscribe
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.secrecy import REDACTED
+from vgd_kernel.model.security.literal_secrets import references_in, replace_literals
+from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.services import DUE_TIME_VARIABLE
 from vgd_kernel.services.secrets import SecretStore
 

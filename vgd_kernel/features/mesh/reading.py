@@ -9,7 +9,7 @@ from datetime import datetime, time, timedelta
 
 from vgd_kernel.features.mesh.picture import Connection, Machine, Picture
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.times import parse_ago
+from vgd_kernel.model.units.times import parse_ago
 
 Moment = str | float | datetime | timedelta
 

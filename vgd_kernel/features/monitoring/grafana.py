@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from vgd_kernel.model.metric import Metric
+from vgd_kernel.model.telemetry.metric import Metric
 from vgd_kernel.services.telemetry.metrics import METRICS
 
 _SOURCE = {"type": "prometheus", "uid": "${source}"}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.monitoring.tracing import make_tracing
-from vgd_kernel.model.trace_context import Tracing
+from vgd_kernel.model.telemetry.tracing import Tracing
 from vgd_kernel.settings import (
     Settings,
     whole_environment,

@@ -12,8 +12,8 @@ from functools import cache
 from typing import Any
 
 from vgd_kernel.features.deployments.replicas import deployment_of
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.trace_context import TRACE_VARIABLE, Span, TraceContext, Tracing
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.telemetry.tracing import TRACE_VARIABLE, Span, TraceContext, Tracing
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 
 MAX_QUEUED = 20_000

@@ -9,8 +9,9 @@ stays in the main process. HTTP and WebSocket nodes of all processes share the m
 - `admin`: the API. `admin.table` lists each route with its permission, and `admin.access` checks
   tokens and passwords.
 - `editor`: the canvas as a page below the admin root.
-- `processes`: `model.reach` and `processes.bonds` find what tabs share, `processes.planner`
-  assigns them to processes, and `processes.spread` presents the result as one run.
+- `processes`: `model.distribution.shared_state` and `processes.bonds` find what tabs share,
+  `processes.planner` assigns them to processes, and `processes.spread` presents the result as one
+  run.
 - `cli.serve`: the command. `cli.share_process`: the entry point of a child process.
 """
 

@@ -13,13 +13,13 @@ from vgd_kernel.equipment import make_services
 from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.features.nodered.settings_js import SettingsJs
 from vgd_kernel.features.nodered.settings_js.translation import function_modules, user_settings
-from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.catalog.community import NodeRedDemand, StandingPackages
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.guests import NodeRedDemand, StandingPackages
-from vgd_kernel.model.module_rules import ModuleRules
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.security.confinement import Policy
+from vgd_kernel.model.security.module_rules import ModuleRules
 from vgd_kernel.model.services import (
     FlowLimits,
 )

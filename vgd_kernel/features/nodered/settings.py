@@ -9,7 +9,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, SecretStr
 
-from vgd_kernel.model.times import Seconds
+from vgd_kernel.model.units.times import Seconds
 from vgd_kernel.services.network.cors import Cors
 
 

@@ -31,7 +31,7 @@ from vgd_kernel.features.servers.leaving import forget_seat, set_aside
 from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.features.servers.seat import Address, Seat, choose_place, own_folder
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.security.identity import AUTHORITY
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.store import StoreSettings

@@ -6,7 +6,7 @@ from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
-from vgd_kernel.model.times import Hours
+from vgd_kernel.model.units.times import Hours
 
 
 class ServersHandler(VGDHandler):

@@ -1,6 +1,6 @@
 """The metrics of a model service, at its own ``/metrics``."""
 
-from vgd_kernel.model.metric import Metric
+from vgd_kernel.model.telemetry.metric import Metric
 
 _VERSION = ("model", "version")
 

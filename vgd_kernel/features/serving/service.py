@@ -17,9 +17,9 @@ from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.replicas import Replica, SandboxReplica, ThreadReplica
 from vgd_kernel.features.serving.shipping import Shipment, receive
 from vgd_kernel.features.serving.versions import Traffic, Version
-from vgd_kernel.model.confinement import Sandboxes, policy_of
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.security.confinement import Sandboxes, policy_of
 
 
 class RegisteredModels:

@@ -32,8 +32,8 @@ from vgd_kernel.features.sql.model import (
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.features.sql.zones import named_zone
-from vgd_kernel.model.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
 
 _CONFINED: dict[str, Any] = {
     "threads": 1,

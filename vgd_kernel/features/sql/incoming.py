@@ -12,7 +12,7 @@ from vgd_kernel.features.sql.model import Arguments, Database, Engine, SqlError
 from vgd_kernel.features.sql.results import fits_float, plain
 from vgd_kernel.features.sql.statements import Script
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.table_values import native_value
+from vgd_kernel.model.values.table_values import native_value
 
 _TYPES = {
     "bool": "BOOLEAN", "int": "BIGINT", "uint": "BIGINT", "float": "DOUBLE PRECISION",

@@ -7,9 +7,9 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
-from vgd_kernel.model.confinement import Policy, Sandboxes
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.guard import Reach
+from vgd_kernel.model.security.confinement import Policy, Sandboxes
+from vgd_kernel.model.security.guard import Reach
 
 Engine = Literal["sqlite", "duckdb", "server"]
 Output = Literal["rows", "dataframe", "arrow"]

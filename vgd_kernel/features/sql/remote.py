@@ -16,7 +16,7 @@ from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, t
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.secrecy import conceal
+from vgd_kernel.model.security.redaction import conceal
 
 CONNECT_S = 10
 

@@ -35,8 +35,8 @@ from vgd_kernel.features.sql.time_order import (
 )
 from vgd_kernel.features.sql.zones import LOCAL_TIME, as_written, local_time, with_local_times
 from vgd_kernel.features.tables.stored_times import with_stored_time_format
-from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.system.sqlite_locks import locks_are_shared, shared_vfs
 
 STEPS_PER_LOOK = 20_000

@@ -7,12 +7,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from vgd_kernel.model.builder.defaults import first_tab, free_position, start_behind
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES, attribute_name
-from vgd_kernel.model.builder.placing import first_tab, free_position, start_behind
 from vgd_kernel.model.builder.signatures import Signature, signature_of
 from vgd_kernel.model.builder.symbols import NodeId
-from vgd_kernel.model.layout import is_placed
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.document.layout import is_placed
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.revisions.difference import MISSING, same
 

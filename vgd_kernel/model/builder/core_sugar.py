@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from vgd_kernel.model.builder.decompiler import python_value
 from vgd_kernel.model.builder.messages import (
     ANY_TYPE,
     MessageExpression,
@@ -23,10 +24,9 @@ from vgd_kernel.model.builder.parameters import (
     seconds,
     typed_parameter,
 )
-from vgd_kernel.model.builder.reading import python_value
 from vgd_kernel.model.builder.rules import CHANGE, INJECT, SWITCH
 from vgd_kernel.model.builder.symbols import NodeArgumentError, as_list, as_number, literal
-from vgd_kernel.model.times import UNITS_S
+from vgd_kernel.model.units.times import UNITS_S
 
 _DELAY_UNITS = ("days", "hours", "minutes", "seconds", "milliseconds")
 _RATE_UNITS = ("day", "hour", "minute", "second")

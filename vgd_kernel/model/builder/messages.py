@@ -13,7 +13,6 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal, NoReturn
 
-from vgd_kernel.model import paths
 from vgd_kernel.model.builder.names import did_you_mean, nearest
 from vgd_kernel.model.builder.symbols import (
     Expression,
@@ -23,7 +22,8 @@ from vgd_kernel.model.builder.symbols import (
     as_number,
     literal,
 )
-from vgd_kernel.model.typed import split_store
+from vgd_kernel.model.values import paths
+from vgd_kernel.model.values.typed_inputs import split_store
 
 TypeName = Literal[
     "string", "number", "boolean", "array", "buffer", "object", "json", "undefined", "null"

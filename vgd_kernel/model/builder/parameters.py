@@ -14,9 +14,9 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin
 from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 
+from vgd_kernel.model.builder.decompiler import python_value
 from vgd_kernel.model.builder.messages import ANY_TYPE, Property, typed_input
 from vgd_kernel.model.builder.names import did_you_mean, nearest, snake_case
-from vgd_kernel.model.builder.reading import python_value
 from vgd_kernel.model.builder.symbols import (
     NodeArgumentError,
     NodeId,
@@ -25,11 +25,11 @@ from vgd_kernel.model.builder.symbols import (
     as_number,
     literal,
 )
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import NumberText, PathText
 from vgd_kernel.model.function_node import FunctionNode
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.times import to_number
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.units.times import to_number
 
 Fields = Mapping[str, Any]
 

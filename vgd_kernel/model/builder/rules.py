@@ -6,6 +6,7 @@ import operator
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from vgd_kernel.model.builder.decompiler import from_jsonata, python_value
 from vgd_kernel.model.builder.messages import (
     ANY_TYPE,
     COMPARISONS,
@@ -25,7 +26,6 @@ from vgd_kernel.model.builder.parameters import (
     typed_rows,
     typed_values,
 )
-from vgd_kernel.model.builder.reading import from_jsonata, python_value
 from vgd_kernel.model.builder.symbols import NodeArgumentError, literal
 
 _SUBJECT_TYPES = ("msg", "flow", "global", "jsonata", "env")

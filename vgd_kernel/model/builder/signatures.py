@@ -31,11 +31,11 @@ from vgd_kernel.model.builder.symbols import (
     is_keyword_argument,
     literal,
 )
+from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.revisions.difference import MISSING, same
-from vgd_kernel.model.type_names import builtin_type
 
 OPTIONS = {
     "id": ("str", "The node ID. By default, it is derived from the name or type."),

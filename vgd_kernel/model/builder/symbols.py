@@ -11,9 +11,9 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 from typing import Any, Generic, NoReturn, TypeVar
 
-from vgd_kernel.model.canonical import canonical_number
+from vgd_kernel.model.document.canonical import canonical_number
 from vgd_kernel.model.errors import FlowError, short_traceback
-from vgd_kernel.model.times import exact_duration
+from vgd_kernel.model.units.times import exact_duration
 
 ResultT = TypeVar("ResultT")
 

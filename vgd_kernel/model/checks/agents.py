@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from vgd_kernel._moved_modules import keep_moved_names
-from vgd_kernel.model.checks.reach import steps_of
+from vgd_kernel.model.checks.reachability import steps_of
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import Problem
 

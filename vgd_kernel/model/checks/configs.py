@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from vgd_kernel.model.catalog.type_names import FLOW_WIDE, builtin_type
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.flow import strings_in
 from vgd_kernel.model.node import config_references
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.type_names import FLOW_WIDE, builtin_type
 
 
 def check_configs(view: View) -> Iterator[Problem]:

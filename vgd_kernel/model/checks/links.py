@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 
 from vgd_kernel.model.checks.view import Entry, View, make_problem
+from vgd_kernel.model.document.wiring import links_of
 from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.wiring import links_of
 
 
 def check_links(view: View) -> Iterator[Problem]:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from vgd_kernel.model.checks.view import View, make_problem
+from vgd_kernel.model.document.wiring import links_of, wires_of
 from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.wiring import links_of, wires_of
 
 
 def check_loops(view: View) -> Iterator[Problem]:

@@ -14,17 +14,17 @@ from typing import Any
 
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.literal_secrets import (
+from vgd_kernel.model.node import DOCUMENT_FIELDS
+from vgd_kernel.model.security.literal_secrets import (
     LITERAL_TYPES,
     is_secret_name,
     is_typed_as_text,
     looks_secret,
 )
-from vgd_kernel.model.literal_secrets import (
+from vgd_kernel.model.security.literal_secrets import (
     SHORTEST as SHORTEST,
 )
-from vgd_kernel.model.node import DOCUMENT_FIELDS
-from vgd_kernel.model.secrecy import REDACTED
+from vgd_kernel.model.security.redaction import REDACTED
 
 _FORMS = (
     ("a private key", re.compile(r"-----BEGIN (?:[A-Z0-9]+ )*PRIVATE KEY-----")),

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from vgd_kernel.model.catalog.port_types import resolve
 from vgd_kernel.model.checks.view import Entry, View, make_problem
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.wiring import links_of, wires_of
 from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.port_types import resolve
-from vgd_kernel.model.wiring import links_of, wires_of
 
 DEPTH = 50
 """The number of nodes that a type is traced back through before it counts as unknown."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import Problem, ProblemCode, Severity
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.node import Node, Role
 from vgd_kernel.model.registry import Registry, has_role, has_type
-from vgd_kernel.model.wiring import is_structural
 
 Entry = Mapping[str, Any]
 

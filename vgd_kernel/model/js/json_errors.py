@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from vgd_kernel.model.secrecy import REDACTED, redact
+from vgd_kernel.model.security.redaction import REDACTED, redact
 
 _SPACE = re.compile(r"[ \t\n\r]*")
 _PLAIN = re.compile(r'[^"\\\x00-\x1f]*')

@@ -37,7 +37,7 @@ from vgd_kernel.model.js.moments import Moment, MomentLibrary
 from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.libraries import load_on_lasting_thread
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.table_values import native_value
+from vgd_kernel.model.values.table_values import native_value
 
 TIMEOUT_MS = 5_000
 """The evaluation timeout. The library holds the GIL, so an infinite loop would block all."""

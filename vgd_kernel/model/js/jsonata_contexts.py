@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.model.js.jsonata_rewriting import Token, replaced, tokens
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.paths import child_path
+from vgd_kernel.model.values.paths import child_path
 
 _CALL = re.compile(
     r"""\$(?:flow|global)Context\(\s*(["'])[\w.]+\1\s*(?P<store>,\s*(["'])\w+\3\s*)?(?P<end>\))"""

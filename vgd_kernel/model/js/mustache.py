@@ -10,10 +10,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.model import paths
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.values import is_number, to_text, truthy
 from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.values import paths
 
 LookUp = Callable[[str], Any]
 """Returns the value of a name that is not in the message, or UNDEFINED."""

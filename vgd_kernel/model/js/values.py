@@ -25,7 +25,7 @@ from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.js.kinds import BigInt, ErrorValue, ObjectValue, SymbolValue
 from vgd_kernel.model.js.text import from_code_units
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.table_values import native_list, native_value
+from vgd_kernel.model.values.table_values import native_list, native_value
 
 TypeName = Literal[
     "undefined", "object", "boolean", "number", "bigint", "string", "symbol", "function"

@@ -9,9 +9,9 @@ from dataclasses import field as dataclass_field
 from functools import cached_property
 from typing import Any, Literal
 
-from vgd_kernel.model.canonical import canonical_entry, canonical_number
+from vgd_kernel.model.document.canonical import canonical_entry, canonical_number
+from vgd_kernel.model.document.node_names import display_name, is_generated_id
 from vgd_kernel.model.flow import Entry as Entry
-from vgd_kernel.model.node_names import display_name, is_generated_id
 from vgd_kernel.model.revisions.lines import Line, line_difference
 
 MISSING: Any = type("Missing", (), {"__repr__": lambda _: "missing"})()

@@ -18,12 +18,10 @@ from vgd_kernel.model import (
     Receive,
     Send,
     hidden_field,
-    paths,
     text_field,
     typed_field,
 )
-from vgd_kernel.model.cron import next_time as next_moment
-from vgd_kernel.model.cron import read_cron
+from vgd_kernel.model.catalog.port_types import ByField, Shape
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import (
     Item,
@@ -40,9 +38,17 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.message import GIVEN_KEY
 from vgd_kernel.model.node import TYPED_INPUTS, FiresOn
-from vgd_kernel.model.platform_context import PlatformContext, platform
-from vgd_kernel.model.port_types import ByField, Shape
-from vgd_kernel.model.typed import Put, compile_input, compile_target, constant_input, raising
+from vgd_kernel.model.runtime.platform_context import PlatformContext, platform
+from vgd_kernel.model.units.cron import next_time as next_moment
+from vgd_kernel.model.units.cron import read_cron
+from vgd_kernel.model.values import paths
+from vgd_kernel.model.values.typed_inputs import (
+    Put,
+    compile_input,
+    compile_target,
+    constant_input,
+    raising,
+)
 
 TOO_LONG = "Interval too large"
 LONGEST_REPEAT_S = 2_147_483

@@ -10,7 +10,7 @@ from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec,
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text, field
 from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.trace_context import TRACE_KEY
+from vgd_kernel.model.telemetry.tracing import TRACE_KEY
 
 
 class Trace(Node):

@@ -17,15 +17,15 @@ from types import CodeType
 from typing import Any, Literal
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Send
-from vgd_kernel.model.code_paths import python_paths
-from vgd_kernel.model.confinement import NodeCode, Policy, Sandboxes
 from vgd_kernel.model.context import DEFAULT_STORE, Emitted, Scope
-from vgd_kernel.model.context_backend import REPLICATED, AllCommitted, is_large_in_engine
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.folders import NO_FOLDER, folder_of
-from vgd_kernel.model.python_results import emit_result, is_message_list
-from vgd_kernel.model.python_syntax import parse_python
-from vgd_kernel.model.tool_functions import answering_calls
+from vgd_kernel.model.llm.tool_functions import answering_calls
+from vgd_kernel.model.python.code_analysis import python_paths
+from vgd_kernel.model.python.results import emit_result, is_message_list
+from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.model.runtime.context_stores import REPLICATED, AllCommitted, is_large_in_engine
+from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of
+from vgd_kernel.model.security.confinement import NodeCode, Policy, Sandboxes
 from vgd_kernel.nodes.function._python_display import display_of
 from vgd_kernel.nodes.function._python_lookups import Entries, mark_lookups
 

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.model.paths import child_path
+from vgd_kernel.model.values.paths import child_path
 
 _SCOPES = ("flow", "global_")
 _DEFERRING = (

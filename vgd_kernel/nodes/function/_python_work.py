@@ -12,7 +12,7 @@ from types import CodeType
 from typing import Any
 
 from vgd_kernel.model import Context, Message, Receive
-from vgd_kernel.model.folders import current
+from vgd_kernel.model.runtime.folders import current
 from vgd_kernel.nodes.function._python_code import Function, compile_code, load
 from vgd_kernel.nodes.function._python_display import Display
 

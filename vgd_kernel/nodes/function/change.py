@@ -28,7 +28,7 @@ from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.js.regex import compile_regex, replacer
 from vgd_kernel.model.js.values import is_number, to_number, to_text, type_name
-from vgd_kernel.model.typed import (
+from vgd_kernel.model.values.typed_inputs import (
     Evaluate,
     Target,
     compile_input,

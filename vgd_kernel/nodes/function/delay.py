@@ -26,8 +26,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import AnyChoice, NumberText, checked, has_environment, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.holding import Backlog
 from vgd_kernel.model.js.values import parse_float
+from vgd_kernel.model.runtime.buffering import Backlog
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.nodes.function._delay_timing import (
     DepthReport,

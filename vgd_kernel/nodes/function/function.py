@@ -9,14 +9,14 @@ from typing import Any, ClassVar, Literal
 from pydantic import Field, model_validator
 
 from vgd_kernel.model import Context, Node, NodeSpec, OutputsFrom, Receive, code_field
-from vgd_kernel.model.code_paths import python_paths
-from vgd_kernel.model.confinement import policy_of, sandbox_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, NumberText, Text, checked, field, field_warning, number
-from vgd_kernel.model.folders import Input
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.python_environment import installation_of
+from vgd_kernel.model.python.code_analysis import python_paths
+from vgd_kernel.model.python.environment import installation_of
+from vgd_kernel.model.runtime.folders import Input
+from vgd_kernel.model.security.confinement import policy_of, sandbox_field
 from vgd_kernel.nodes.function._javascript.ahead import sees_only_message
 from vgd_kernel.nodes.function._javascript.border import border_of
 from vgd_kernel.nodes.function._javascript.code import (

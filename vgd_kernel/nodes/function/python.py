@@ -17,12 +17,12 @@ from vgd_kernel.model import (
     code_field,
     run_in_field,
 )
-from vgd_kernel.model.code_paths import python_paths
-from vgd_kernel.model.confinement import policy_of, sandbox_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import field, tolerant
-from vgd_kernel.model.folders import Input, folder_of
-from vgd_kernel.model.python_environment import installation_of
+from vgd_kernel.model.python.code_analysis import python_paths
+from vgd_kernel.model.python.environment import installation_of
+from vgd_kernel.model.runtime.folders import Input, folder_of
+from vgd_kernel.model.security.confinement import policy_of, sandbox_field
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.nodes.function._python_code import (
     compile_code,

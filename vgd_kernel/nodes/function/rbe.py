@@ -30,7 +30,7 @@ from vgd_kernel.model.js.values import (
     truthy,
     type_name,
 )
-from vgd_kernel.model.typed import compile_input
+from vgd_kernel.model.values.typed_inputs import compile_input
 
 _BINARY = (bytes, bytearray)
 

@@ -37,7 +37,7 @@ from vgd_kernel.model.js.values import (
     type_name,
 )
 from vgd_kernel.model.services import limits_of
-from vgd_kernel.model.typed import Evaluate, compile_input, parse_json, raising
+from vgd_kernel.model.values.typed_inputs import Evaluate, compile_input, parse_json, raising
 
 _COUNTS = ["flow", "global", "num", "jsonata", "env"]
 

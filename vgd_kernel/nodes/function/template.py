@@ -27,7 +27,13 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.mustache import LookUp, compile_template
 from vgd_kernel.model.js.values import truthy, type_name
 from vgd_kernel.model.js.yaml_text import yaml_reader
-from vgd_kernel.model.typed import Put, compile_target, environment_text, parse_json, raising
+from vgd_kernel.model.values.typed_inputs import (
+    Put,
+    compile_target,
+    environment_text,
+    parse_json,
+    raising,
+)
 
 _CONTEXT = re.compile(r"(flow|global)(\[(\w+)\])?\.(.+)")
 

@@ -38,7 +38,7 @@ from vgd_kernel.model.fields import (
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.js.values import parse_float, to_text, truthy
-from vgd_kernel.model.typed import Evaluate, compile_input, raising
+from vgd_kernel.model.values.typed_inputs import Evaluate, compile_input, raising
 from vgd_kernel.nodes.function._delay_timing import quietly_after
 
 _TYPES = ("flow", "global", "str", "num", "bool", "json", "bin", "date", "env", "pay", "nul")

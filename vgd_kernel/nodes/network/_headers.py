@@ -11,7 +11,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.js.values import to_json_text, truthy
 from vgd_kernel.model.node import hidden_field, typed_field
-from vgd_kernel.model.typed import compile_input
+from vgd_kernel.model.values.typed_inputs import compile_input
 
 MARK = "x-node-red-request-node"
 """Header that tells a later node that the headers are those of an answer, unchanged."""

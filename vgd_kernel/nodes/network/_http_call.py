@@ -12,7 +12,7 @@ from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
 from vgd_kernel.model.js.text import decode_component
 from vgd_kernel.model.js.values import is_number, number_text, to_json_text, to_text
-from vgd_kernel.model.well_formed import to_utf8
+from vgd_kernel.model.values.well_formed import to_utf8
 from vgd_kernel.nodes.network._headers import update
 
 _PERCENT = re.compile(r"%(?![0-9a-fA-F]{2})")

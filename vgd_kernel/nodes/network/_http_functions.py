@@ -16,8 +16,8 @@ from urllib.parse import quote
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.js.values import is_number, to_json_text, to_text
-from vgd_kernel.model.network import HttpResponse
-from vgd_kernel.model.well_formed import to_utf8
+from vgd_kernel.model.net.http import HttpResponse
+from vgd_kernel.model.values.well_formed import to_utf8
 from vgd_kernel.nodes.network._http_answer import Answer
 
 _URL = "!#$%&'()*+,-./:;=?@[]_~^|"

@@ -13,11 +13,10 @@ from urllib.parse import urlsplit
 
 from vgd_kernel.model import Context, Message, Timer
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import StatusFill, StatusShape
-from vgd_kernel.model.guard import guard_of
-from vgd_kernel.model.holding import derived_id
 from vgd_kernel.model.js.values import to_number
-from vgd_kernel.model.mqtt import (
+from vgd_kernel.model.llm.questions import DURABLE_PREFIX
+from vgd_kernel.model.net.http import NetworkTimes
+from vgd_kernel.model.net.mqtt import (
     Done,
     MqttClient,
     MqttConnector,
@@ -27,10 +26,11 @@ from vgd_kernel.model.mqtt import (
     Version,
     matcher,
 )
-from vgd_kernel.model.network import NetworkTimes
-from vgd_kernel.model.people import DURABLE_PREFIX
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.tls import relax_x509_checks
+from vgd_kernel.model.net.tls import relax_x509_checks
+from vgd_kernel.model.runtime.buffering import derived_id
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.model.telemetry.events import StatusFill, StatusShape
 from vgd_kernel.nodes.network._mqtt_ids import KEY as IDS_KEY
 from vgd_kernel.nodes.network._mqtt_ids import DeliveryIds
 from vgd_kernel.nodes.network._mqtt_values import (
@@ -92,7 +92,7 @@ class _Wanted:
 
 
 class Broker:
-    """Implements `model.mqtt.MqttListener`; made by the broker node, used by the others."""
+    """Implements `model.net.mqtt.MqttListener`; made by the broker node, used by the others."""
 
     def __init__(self, ctx: Context, values: dict[str, Any]) -> None:
         """Take the broker node's context and its values, named as in the flow file."""

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Callable, MutableMapping
 from typing import Any
 
-from vgd_kernel.model.holding import derived_id
-from vgd_kernel.model.mqtt import MqttMessage
-from vgd_kernel.model.people import DURABLE_PREFIX
+from vgd_kernel.model.llm.questions import DURABLE_PREFIX
+from vgd_kernel.model.net.mqtt import MqttMessage
+from vgd_kernel.model.runtime.buffering import derived_id
 
 KEY = f"{DURABLE_PREFIX}mqtt-session"
 

@@ -10,7 +10,7 @@ from weakref import WeakKeyDictionary
 
 from vgd_kernel.model import Context
 from vgd_kernel.model.context import ContextStore
-from vgd_kernel.model.network import NetworkTimes
+from vgd_kernel.model.net.http import NetworkTimes
 from vgd_kernel.nodes.network._listening import keep_binding
 from vgd_kernel.nodes.network._tls import Tls
 from vgd_kernel.system.sockets import keep_alive

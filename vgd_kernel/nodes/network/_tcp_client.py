@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Callable
 
 from vgd_kernel.model import Context
-from vgd_kernel.model.guard import guard_of
-from vgd_kernel.model.network import NetworkTimes
+from vgd_kernel.model.net.http import NetworkTimes
+from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.nodes.network._tcp import QUICK_S, Connection, open_connection, pool_of
 from vgd_kernel.nodes.network._tls import Tls
 

@@ -12,9 +12,15 @@ from vgd_kernel.model import ByField, Context, Label, Node, NodeSpec, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.network import HttpRequest, HttpResponse, HttpRoute, HttpServer, status_counts
+from vgd_kernel.model.net.http import (
+    HttpRequest,
+    HttpResponse,
+    HttpRoute,
+    HttpServer,
+    status_counts,
+)
 from vgd_kernel.model.node import hidden_field
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
 
 _PATTERN = re.compile(r"[:*?+()\[\]{}]")
 """What stands for other texts in a path; Node-RED parses all bodies that come to such paths."""

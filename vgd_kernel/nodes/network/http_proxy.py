@@ -9,9 +9,9 @@ from urllib.parse import quote
 from pydantic import Field
 
 from vgd_kernel.model import Context, NodeSpec, text_field
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.security.credentials import NodeWithCredentials
 
 
 class HttpProxy(NodeWithCredentials):

@@ -22,17 +22,13 @@ from vgd_kernel.model import (
     config_field,
     text_field,
 )
-from vgd_kernel.model.circuits import Circuits
-from vgd_kernel.model.confinement import SandboxError
-from vgd_kernel.model.credentials import Credentials, NodeWithCredentials
 from vgd_kernel.model.errors import ExpressionError, FlowError, RequestError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.guard import Reach, hosts_named
 from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.js.values import to_number, to_text, truthy
-from vgd_kernel.model.network import (
+from vgd_kernel.model.net.http import (
     HttpAnswer,
     HttpCall,
     HttpSession,
@@ -40,8 +36,12 @@ from vgd_kernel.model.network import (
     http_session,
 )
 from vgd_kernel.model.node import hidden_field
-from vgd_kernel.model.trace_context import TraceContext
-from vgd_kernel.model.typed import parse_json
+from vgd_kernel.model.runtime.circuits import Circuits
+from vgd_kernel.model.security.confinement import SandboxError
+from vgd_kernel.model.security.credentials import Credentials, NodeWithCredentials
+from vgd_kernel.model.security.guard import Reach, hosts_named
+from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.nodes.network._digest import digest_header
 from vgd_kernel.nodes.network._headers import MARK, Header, drop_unchanged, mark_of, update
 from vgd_kernel.nodes.network._http_call import (

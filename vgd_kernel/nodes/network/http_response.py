@@ -21,9 +21,9 @@ from vgd_kernel.model.js.values import (
     truthy,
     type_name,
 )
-from vgd_kernel.model.network import HttpResponse, StreamedBody
-from vgd_kernel.model.pieces import END, ERROR, TEXT, Piece, piece_of
-from vgd_kernel.model.well_formed import to_utf8
+from vgd_kernel.model.llm.streaming import END, ERROR, TEXT, Piece, piece_of
+from vgd_kernel.model.net.http import HttpResponse, StreamedBody
+from vgd_kernel.model.values.well_formed import to_utf8
 from vgd_kernel.nodes.network._headers import drop_unchanged
 from vgd_kernel.nodes.network._http_answer import Answer, set_cookies
 

@@ -18,8 +18,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.values import parse_float, truthy
-from vgd_kernel.model.mqtt import MqttMessage
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.net.mqtt import MqttMessage
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.nodes.network._mqtt_broker import Broker, act
 from vgd_kernel.nodes.network._mqtt_values import (
     QOS_LABELS,

@@ -19,7 +19,7 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.guard import Reach, hosts_named
+from vgd_kernel.model.security.guard import Reach, hosts_named
 from vgd_kernel.nodes.network._tcp import Connection, Server, ignore, pool_of
 from vgd_kernel.nodes.network._tcp_client import TcpClient
 from vgd_kernel.nodes.network._tcp_values import (

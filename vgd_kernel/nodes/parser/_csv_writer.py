@@ -8,8 +8,8 @@ from typing import Any, Protocol
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.js.values import called_text, ensured_text, own_keys, to_text, type_name
-from vgd_kernel.model.paths import read
-from vgd_kernel.model.table_values import native_rows
+from vgd_kernel.model.values.paths import read
+from vgd_kernel.model.values.table_values import native_rows
 from vgd_kernel.nodes.parser._csv_reading import (
     Cell,
     CsvOptions,

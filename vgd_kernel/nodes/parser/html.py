@@ -22,7 +22,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.values import to_text, truthy, type_name
-from vgd_kernel.model.typed import compile_input, compile_target
+from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
 from vgd_kernel.nodes.parser import _html
 
 

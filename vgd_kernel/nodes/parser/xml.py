@@ -11,8 +11,8 @@ from vgd_kernel.model.fields import PathText, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.libraries import library
 from vgd_kernel.model.js.values import truthy, type_name
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.typed import compile_input, compile_target
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
 from vgd_kernel.nodes.parser._xml_reader import read_xml
 from vgd_kernel.nodes.parser._xml_writer import XmlWriter
 

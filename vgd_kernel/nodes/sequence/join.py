@@ -22,7 +22,6 @@ from vgd_kernel.model import (
     Timer,
     clone,
     hidden_field,
-    paths,
     text_field,
     typed_field,
 )
@@ -33,9 +32,10 @@ from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.jsonata_errors import JsonataError
 from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.js.values import is_number, to_json_text, to_number, to_text, type_name
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import limits_of
-from vgd_kernel.model.typed import compile_input, parse_json, to_buffer
+from vgd_kernel.model.values import paths
+from vgd_kernel.model.values.typed_inputs import compile_input, parse_json, to_buffer
 from vgd_kernel.nodes.sequence._parts import unescape
 
 _CUSTOM = {"mode": ["custom"]}

@@ -25,7 +25,7 @@ from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.jsonata_errors import JsonataError
 from vgd_kernel.model.js.values import less, strict_equal, to_number, to_text
 from vgd_kernel.model.services import limits_of
-from vgd_kernel.model.typed import compile_input, compile_target
+from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
 
 ItemT = TypeVar("ItemT")
 

@@ -26,9 +26,14 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.text import code_units, from_code_units
 from vgd_kernel.model.js.values import in_order, parse_float, type_name
 from vgd_kernel.model.message import clone_value
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.table_values import native_list
-from vgd_kernel.model.typed import compile_input, compile_target, parse_json, to_buffer
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.values.table_values import native_list
+from vgd_kernel.model.values.typed_inputs import (
+    compile_input,
+    compile_target,
+    parse_json,
+    to_buffer,
+)
 from vgd_kernel.nodes.sequence._parts import unescape
 
 Separator = str | int | list[Any]

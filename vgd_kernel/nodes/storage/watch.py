@@ -14,9 +14,9 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, Text
-from vgd_kernel.model.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.form import Browse
-from vgd_kernel.model.guard import guard_of
+from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
+from vgd_kernel.model.security.guard import guard_of
 
 LOOK_EVERY_S = 0.2
 """Between two looks; Node-RED tells of changes in steps of 0.2 s too."""

@@ -11,7 +11,7 @@ from typing import Any
 from vgd_kernel.model.builder.calls import imports_of
 from vgd_kernel.model.builder.signatures import Signature
 from vgd_kernel.model.builder.symbols import call_code
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.drawn.cell_building import names_of, stored_names
 from vgd_kernel.notebook.drawn.cell_text import CellText, Edit
 

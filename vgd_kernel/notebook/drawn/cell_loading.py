@@ -11,7 +11,7 @@ from itertools import chain, count
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.symbols import literal
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.drawn.cell_building import Builders, names_of, stored_names
 from vgd_kernel.notebook.drawn.cell_text import CellText, Edit
 

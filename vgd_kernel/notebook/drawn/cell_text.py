@@ -10,7 +10,7 @@ from itertools import accumulate
 from typing import Any
 
 from vgd_kernel.model.builder.symbols import is_keyword_argument, literal
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 
 
 @dataclass(frozen=True, slots=True)

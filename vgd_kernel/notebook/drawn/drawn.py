@@ -19,11 +19,11 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model.errors import FlowError, PlatformError, UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument, document_lock
-from vgd_kernel.model.literal_secrets import literals_in, replace_literals
 from vgd_kernel.model.revisions.difference import MISSING
-from vgd_kernel.model.revisions.merging import Conflict
-from vgd_kernel.model.secrecy import REDACTED
-from vgd_kernel.model.secretless import without_secrets
+from vgd_kernel.model.revisions.three_way import Conflict
+from vgd_kernel.model.security.literal_secrets import literals_in, replace_literals
+from vgd_kernel.model.security.redaction import REDACTED
+from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.drawn.edits import (
     Edit,
     Edits,

@@ -2,8 +2,8 @@
 
 An `Edit` holds only the fields that were changed, each as the code had built it and as it was
 drawn. So the flow that the code builds now, the one that the edits were made on and the one that
-was drawn can be merged like three revisions of a file (`vgd_kernel.model.revisions.merging`): ours
-is the canvas, theirs the code.
+was drawn can be merged like three revisions of a file (`vgd_kernel.model.revisions.three_way`):
+ours is the canvas, theirs the code.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from typing import Any
 from vgd_kernel.model.flow import Change, Entry
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.revisions.difference import MISSING, same
-from vgd_kernel.model.revisions.merging import Merged, merge
-from vgd_kernel.model.secretless import with_secrets, without_secrets
+from vgd_kernel.model.revisions.three_way import Merged, merge
+from vgd_kernel.model.security.secret_stripping import with_secrets, without_secrets
 from vgd_kernel.notebook.drawn.identity import renamed, state_of
 
 _PLACES = ("x", "y", "w", "h")

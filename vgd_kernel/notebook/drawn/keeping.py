@@ -22,7 +22,7 @@ from weakref import WeakSet
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import document_lock
-from vgd_kernel.model.secretless import without_secrets
+from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.drawn.alarm import Alarm
 from vgd_kernel.notebook.drawn.canvas_file import canvas_files, file_stem
 from vgd_kernel.notebook.drawn.contents import Contents

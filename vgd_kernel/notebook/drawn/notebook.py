@@ -25,7 +25,7 @@ from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.comms import is_control_message
 from vgd_kernel.notebook.front_ends import voila_notebook_name
 from vgd_kernel.settings import whole_environment

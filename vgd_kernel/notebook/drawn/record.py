@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from vgd_kernel.model.canonical import canonical_entry
+from vgd_kernel.model.document.canonical import canonical_entry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.drawn.edits import Edit, Edits

@@ -17,7 +17,7 @@ from vgd_kernel.model import Node
 from vgd_kernel.model.errors import Severity
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.palette import describe
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import GROUP
 
 KEYWORD = "vgd-nodes"

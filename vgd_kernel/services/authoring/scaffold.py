@@ -11,8 +11,8 @@ from importlib.util import find_spec
 from pathlib import Path
 from string import Template
 
+from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.wiring import is_structural
 
 MOST_NAME_LENGTH = 60
 

@@ -7,7 +7,7 @@ import socket
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.security.reasons import JOIN
 from vgd_kernel.system.http import LOOPBACK
 

@@ -13,8 +13,14 @@ from typing import Any
 
 from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard, SandboxSite, guard_for
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.model.confinement import FOLDER, TRUSTED, Policy
-from vgd_kernel.model.confinement_rules import (
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.errors import FlowError, NodeConfigError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.node import Node
+from vgd_kernel.model.registry import installed
+from vgd_kernel.model.runtime.folders import FlowFolder
+from vgd_kernel.model.security.confinement import FOLDER, TRUSTED, Policy
+from vgd_kernel.model.security.confinement_rules import (
     address_of,
     allowed_as,
     allows_class,
@@ -24,13 +30,7 @@ from vgd_kernel.model.confinement_rules import (
     refused_reach,
     violation_of,
 )
-from vgd_kernel.model.errors import FlowError, NodeConfigError
-from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.folders import FlowFolder
-from vgd_kernel.model.guard import Guard, Reach
-from vgd_kernel.model.node import Node
-from vgd_kernel.model.registry import installed
-from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.security.guard import Guard, Reach
 from vgd_kernel.services.confinement.config import Place, SandboxSettings
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.confinement.grants import Grants, SandboxChoice

@@ -11,12 +11,12 @@ from typing import Any, get_args
 
 from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 from vgd_kernel.model import UNDEFINED, Context, Message, Timer
-from vgd_kernel.model.confinement import NodeCode, Policy, SandboxError
 from vgd_kernel.model.context import ContextStore, Scope
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import LogLevel, StatusFill, StatusShape
-from vgd_kernel.model.guard import guard_of
-from vgd_kernel.model.pipeline import Pipeline, Ticket
+from vgd_kernel.model.runtime.pipeline import Pipeline, Ticket
+from vgd_kernel.model.security.confinement import NodeCode, Policy, SandboxError
+from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.model.telemetry.events import LogLevel, StatusFill, StatusShape
 from vgd_kernel.nodes.function._python_code import compile_code, is_body
 from vgd_kernel.nodes.function._python_display import PLOTLY
 from vgd_kernel.services.confinement.file_requests import FileRequests

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from typing import Any
 
-from vgd_kernel.model.confinement import SANDBOX_TYPE, TRUSTED, Policy
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type, installed
+from vgd_kernel.model.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
 from vgd_kernel.nodes.common.sandbox import Sandbox
 
 

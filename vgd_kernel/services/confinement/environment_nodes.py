@@ -7,11 +7,11 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
-from vgd_kernel.model.code_paths import python_paths
-from vgd_kernel.model.confinement import SandboxError
-from vgd_kernel.model.folders import folder_of
-from vgd_kernel.model.python_environment import Installation
-from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.python.code_analysis import python_paths
+from vgd_kernel.model.python.environment import Installation
+from vgd_kernel.model.runtime.folders import folder_of
+from vgd_kernel.model.security.confinement import SandboxError
+from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.services.confinement.confined_node import ConfinedNode
 from vgd_kernel.services.confinement.objects import ColumnCodec, OuterCodec
 from vgd_kernel.system.process import describe_exit

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from vgd_kernel.model.confinement import LEVELS, Level, Policy, SandboxError
+from vgd_kernel.model.security.confinement import LEVELS, Level, Policy, SandboxError
 
 Layers = Mapping[str, str]
 """Name of a layer to why it is missing; an empty text when it holds."""

@@ -7,7 +7,7 @@ import time
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.model.confinement import Policy, SandboxError, Violation
+from vgd_kernel.model.security.confinement import Policy, SandboxError, Violation
 from vgd_kernel.services.confinement.zygotes import Fork
 
 MOST_THREADS = 64

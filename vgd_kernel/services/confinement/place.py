@@ -6,13 +6,13 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.supervisor import Supervisor
 from vgd_kernel.services.confinement.zygotes import Zygote
 
 
 class Place(Supervisor):
-    """Implements `vgd_kernel.model.confinement.ConfinedPlace`."""
+    """Implements `vgd_kernel.model.security.confinement.ConfinedPlace`."""
 
     def __init__(
         self, zygote: Zygote, policy: Policy, make: Callable[..., Any], arguments: Sequence[Any]

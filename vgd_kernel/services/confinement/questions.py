@@ -13,8 +13,8 @@ from inspect import isawaitable
 from typing import Any
 
 from vgd_kernel.engine.execution.sandbox_guard import check_host
-from vgd_kernel.model.confinement import Policy, SandboxError
 from vgd_kernel.model.errors import MessageError, VgdError
+from vgd_kernel.model.security.confinement import Policy, SandboxError
 from vgd_kernel.services.confinement.connection import Outlet
 from vgd_kernel.services.confinement.frames import ANSWER, Codec
 from vgd_kernel.system import posix

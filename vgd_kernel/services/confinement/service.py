@@ -9,10 +9,10 @@ from typing import Any
 from weakref import WeakValueDictionary
 
 from vgd_kernel.model import Context, Receive
-from vgd_kernel.model.confinement import NodeCode, Policy
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.python_environment import installation_of
+from vgd_kernel.model.python.environment import installation_of
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.security.confinement import NodeCode, Policy
 from vgd_kernel.services.confinement.confined_node import ConfinedNode
 from vgd_kernel.services.confinement.environment_nodes import (
     ConfinedEnvironmentNode,
@@ -30,7 +30,7 @@ TABLES = ("numpy", "numpy.random", "pandas", "pyarrow")
 
 
 class ForkedSandboxes:
-    """Implements `vgd_kernel.model.confinement.Sandboxes`."""
+    """Implements `vgd_kernel.model.security.confinement.Sandboxes`."""
 
     def __init__(
         self, variables: Mapping[str, str] | None = None, *, bubblewrap: bool = True

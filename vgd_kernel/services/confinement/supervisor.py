@@ -16,10 +16,10 @@ from itertools import count
 from typing import Any, get_args
 from weakref import WeakValueDictionary
 
-from vgd_kernel.model.confinement import CodeError, Policy, SandboxError, Violation
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.network import HttpRequest, HttpResponse
-from vgd_kernel.model.pipeline import Ticket
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
+from vgd_kernel.model.runtime.pipeline import Ticket
+from vgd_kernel.model.security.confinement import CodeError, Policy, SandboxError, Violation
 from vgd_kernel.services.confinement import frames
 from vgd_kernel.services.confinement.connection import Inlet, Outlet
 from vgd_kernel.services.confinement.layers import Layers, refusal

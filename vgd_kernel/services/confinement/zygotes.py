@@ -18,7 +18,7 @@ from pathlib import Path
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.orders import FORK, ORDER, REAP, REPLY
 from vgd_kernel.services.confinement.view import View, import_path
 from vgd_kernel.system import posix

@@ -9,8 +9,8 @@ from typing import Any, Literal
 
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, field_validator, model_validator
 
-from vgd_kernel.model.context_backend import REPLICATED
-from vgd_kernel.model.times import Seconds
+from vgd_kernel.model.runtime.context_stores import REPLICATED
+from vgd_kernel.model.units.times import Seconds
 
 _NAME = re.compile(r"[A-Za-z0-9_]+\Z")
 
@@ -90,7 +90,8 @@ class ContextSettings(BaseModel):
         they are set to be, but for those that are set to be in memory.
 
         Args:
-            replicated: The flow has asked for that store (`vgd_kernel.model.context_backend`).
+            replicated: The flow has asked for that store
+                (`vgd_kernel.model.runtime.context_stores`).
         """
         names = dict.fromkeys((self.default_store or "default", *self.context_stores))
         stores = {

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.table_values import native_value
+from vgd_kernel.model.values.table_values import native_value
 
 Encode = Callable[[Any], bytes]
 Decode = Callable[[bytes], Any]

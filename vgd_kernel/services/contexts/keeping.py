@@ -29,8 +29,8 @@ from vgd_kernel.engine.state.change_tracker import (
 from vgd_kernel.engine.state.context_store import CommittedStore
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.custody import Custody
-from vgd_kernel.model.context_backend import REPLICATED
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.runtime.context_stores import REPLICATED
 from vgd_kernel.services.contexts.encoding import decode, encode
 from vgd_kernel.services.contexts.value_file import ValueFile
 from vgd_kernel.services.contexts.write_behind import LONGEST_TURN_S, told

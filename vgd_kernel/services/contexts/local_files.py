@@ -14,10 +14,10 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.context_backend import ScopeId
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.runtime.context_stores import ScopeId
 from vgd_kernel.services.contexts.write_behind import WriteBehind
 from vgd_kernel.system.encodings import marked_encoding
 from vgd_kernel.system.files import file_stamp, write_whole

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.context_backend import ScopeId
+from vgd_kernel.model.runtime.context_stores import ScopeId
 from vgd_kernel.services.contexts.encoding import decode, encode
 from vgd_kernel.services.contexts.value_file import Key, ValueFile
 from vgd_kernel.services.contexts.write_behind import WriteBehind

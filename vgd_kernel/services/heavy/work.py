@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
-from vgd_kernel.model.network import HttpResponse
+from vgd_kernel.model.net.http import HttpResponse
 
 Work = Callable[[Any], Any]
 

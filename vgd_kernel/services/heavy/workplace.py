@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.folders import NO_FOLDER, FlowFolder, folder_of
+from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder, folder_of
 from vgd_kernel.services.heavy.work import perform
 
 if TYPE_CHECKING:

@@ -8,8 +8,8 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.state.contexts import GLOBAL
-from vgd_kernel.model.preview import preview
-from vgd_kernel.model.serialise import from_jsonable
+from vgd_kernel.model.values.preview import preview
+from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 MAX_KEYS = 500

@@ -11,16 +11,16 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice
 from typing import Any, Protocol
 
-from vgd_kernel.model.confinement import TRUSTED, Policy
-from vgd_kernel.model.confinement_rules import check_allowed
-from vgd_kernel.model.drawing import draw
+from vgd_kernel.model.convert.python_script import python_script
+from vgd_kernel.model.convert.svg import draw
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.python_script import python_script
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.runtime.folders import folder_of
+from vgd_kernel.model.security.confinement import TRUSTED, Policy
+from vgd_kernel.model.security.confinement_rules import check_allowed
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.services.inspection.questions import Ask
 

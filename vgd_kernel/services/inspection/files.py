@@ -17,7 +17,7 @@ from pathlib import Path, PurePath
 from typing import IO, Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.folders import absolute_file, folder_of
+from vgd_kernel.model.runtime.folders import absolute_file, folder_of
 from vgd_kernel.services.inspection.questions import Ask
 from vgd_kernel.system.paths import relative_path
 

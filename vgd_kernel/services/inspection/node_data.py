@@ -25,13 +25,13 @@ from dataclasses import dataclass, replace
 from typing import Any, Protocol
 
 from vgd_kernel.engine.debugging.buffers import Path, part_at
-from vgd_kernel.model.deferred import Deferred, computed
+from vgd_kernel.model.document.expand import Container
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.expand import Container
 from vgd_kernel.model.message import READ_FROM, Message
-from vgd_kernel.model.preview import picture_type, preview
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import MARK, to_jsonable
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.values.deferred import Deferred, computed
+from vgd_kernel.model.values.preview import picture_type, preview
+from vgd_kernel.model.values.serialize import MARK, to_jsonable
 from vgd_kernel.services.inspection import values
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 from vgd_kernel.services.inspection.table_view import DeferredView, TableView, is_table

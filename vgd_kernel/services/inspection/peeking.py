@@ -9,10 +9,10 @@ from typing import Any
 
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
-from vgd_kernel.model.deferred import Deferred, computed
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.preview import preview
+from vgd_kernel.model.values.deferred import Deferred, computed
+from vgd_kernel.model.values.preview import preview
 from vgd_kernel.services.inspection.node_data import NodeData, PortData, RetainedMessage
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 from vgd_kernel.services.inspection.retention import Retention

@@ -11,7 +11,7 @@ from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.debugging.recorder import Recorder
 from vgd_kernel.engine.debugging.recording import Recording
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
-from vgd_kernel.model.preview import preview
+from vgd_kernel.model.values.preview import preview
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 LIMIT = 10_000

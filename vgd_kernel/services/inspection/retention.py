@@ -24,9 +24,9 @@ from typing import Any, Literal
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.scheduling.burst_end import TAIL
-from vgd_kernel.model.events import Displayed, Event
-from vgd_kernel.model.expand import Container
+from vgd_kernel.model.document.expand import Container
 from vgd_kernel.model.message import Message, as_given
+from vgd_kernel.model.telemetry.events import Displayed, Event
 from vgd_kernel.services.inspection.node_data import (
     NodeData,
     NodeError,

@@ -13,8 +13,8 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.execution.shared_state import Offer
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.faults import Fault, failures, summarize
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
+from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly
 
 FOLLOW_S = 30.0

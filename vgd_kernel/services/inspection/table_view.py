@@ -14,10 +14,10 @@ from decimal import Decimal
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from vgd_kernel.model.deferred import Deferred, is_deferred
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.values.deferred import Deferred, is_deferred
 
 if TYPE_CHECKING:
     import pandas as pd

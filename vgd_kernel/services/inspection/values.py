@@ -11,9 +11,9 @@ from typing import Any
 
 from vgd_kernel.engine.debugging.buffers import Path, ValueCache
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.preview import picture_type, preview, table_rows
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import MARK, to_jsonable
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.values.preview import picture_type, preview, table_rows
+from vgd_kernel.model.values.serialize import MARK, to_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 MAX_TEXT_CHARS = 200_000

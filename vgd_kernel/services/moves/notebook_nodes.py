@@ -11,8 +11,8 @@ import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
+from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.file_style import FileStyle
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.moves.move import Move, relative

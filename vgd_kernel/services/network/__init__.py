@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.mqtt import MqttConnector
-from vgd_kernel.model.network import HttpClient, HttpServer, NetworkTimes
+from vgd_kernel.model.net.http import HttpClient, HttpServer, NetworkTimes
+from vgd_kernel.model.net.mqtt import MqttConnector
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_client import AiohttpClient
 from vgd_kernel.services.network.http_server import FlowHttpServer

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 from urllib.parse import quote
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import (
+from vgd_kernel.model.net.http import (
     AsgiApp,
     Body,
     HttpRequest,

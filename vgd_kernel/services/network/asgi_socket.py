@@ -8,7 +8,7 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any
 
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.values.well_formed import well_formed
 
 logger = logging.getLogger(__name__)
 
@@ -20,7 +20,7 @@ CLOSE_LIMIT_S = 1.0
 
 
 class AsgiSocket:
-    """Implements `model.network.MessageSocket`."""
+    """Implements `model.net.http.MessageSocket`."""
 
     def __init__(
         self,

@@ -11,7 +11,7 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
 
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send, send_answer
 from vgd_kernel.services.rights.passwords import password_matches
 

@@ -8,7 +8,7 @@ from itertools import pairwise
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError, FlowError
-from vgd_kernel.model.typed import parse_json
+from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.services.network.query import parse_query
 from vgd_kernel.system.http import TooLargeError
 

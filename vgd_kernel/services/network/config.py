@@ -7,8 +7,8 @@ from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, ValidationInfo
 
-from vgd_kernel.model.network import NetworkTimes
-from vgd_kernel.model.times import OptionalSeconds, Seconds
+from vgd_kernel.model.net.http import NetworkTimes
+from vgd_kernel.model.units.times import OptionalSeconds, Seconds
 from vgd_kernel.services.network.basic_auth import BasicAuth
 from vgd_kernel.services.network.cors import Cors, Texts
 

@@ -12,7 +12,7 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.answers import Answer, Receive, Send, send_answer
 from vgd_kernel.services.network.layers import adding_headers
 from vgd_kernel.services.network.requests import read_headers

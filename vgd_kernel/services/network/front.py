@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.http_server import FlowHttpServer

@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urljoin, urlsplit
 
 from vgd_kernel.model.errors import RequestError
-from vgd_kernel.model.guard import NO_GUARD, Guard
 from vgd_kernel.model.js.system_errors import certificate_fault
 from vgd_kernel.model.libraries import import_in_background
-from vgd_kernel.model.network import HttpAnswer, HttpCall, MessageSocket, SocketCall
-from vgd_kernel.model.tls import relax_x509_checks
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.net.http import HttpAnswer, HttpCall, MessageSocket, SocketCall
+from vgd_kernel.model.net.tls import relax_x509_checks
+from vgd_kernel.model.security.guard import NO_GUARD, Guard
+from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.system.http import read_limited
 
@@ -85,7 +85,7 @@ def _request_class() -> type[aiohttp.ClientRequest]:
 
 
 class AiohttpClient:
-    """Implements `model.network.HttpClient`."""
+    """Implements `model.net.http.HttpClient`."""
 
     def __init__(self, user_agent: str) -> None:
         """Take what requests call themselves when they do not say it."""
@@ -98,7 +98,7 @@ class AiohttpClient:
 
 
 class AiohttpSession:
-    """Implements `model.network.HttpSession`; nothing is open before the first request."""
+    """Implements `model.net.http.HttpSession`; nothing is open before the first request."""
 
     def __init__(self, user_agent: str = "", guard: Guard = NO_GUARD) -> None:
         """Open nothing yet."""
@@ -214,7 +214,7 @@ class AiohttpSession:
 
 
 class ClientSocket:
-    """Implements `model.network.MessageSocket` for a WebSocket that we opened."""
+    """Implements `model.net.http.MessageSocket` for a WebSocket that we opened."""
 
     def __init__(
         self, client: aiohttp.ClientSession, opened: aiohttp.ClientWebSocketResponse

@@ -29,7 +29,7 @@ from uvicorn.protocols.http.httptools_impl import (
     RequestResponseCycle,
 )
 
-from vgd_kernel.model.network import Body, HttpResponse, StreamedBody
+from vgd_kernel.model.net.http import Body, HttpResponse, StreamedBody
 from vgd_kernel.services.network.answers import Answer, date_header, send_answer
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.layers import TRANSPORT

@@ -17,7 +17,7 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import AsgiApp, HttpRoute, MessageSocket
+from vgd_kernel.model.net.http import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.network.asgi import Mount, Routes
 from vgd_kernel.services.network.basic_auth import Password
 from vgd_kernel.services.network.config import NetworkSettings
@@ -89,7 +89,7 @@ def tls_of(settings: NetworkSettings) -> ssl.SSLContext | None:
 
 
 class FlowHttpServer:
-    """Implements `model.network.HttpServer`. All methods on one event loop.
+    """Implements `model.net.http.HttpServer`. All methods on one event loop.
 
     Attributes:
         routes: What it serves.

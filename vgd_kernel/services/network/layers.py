@@ -6,7 +6,7 @@ import posixpath
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any
 
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.routes import below
 

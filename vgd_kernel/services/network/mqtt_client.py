@@ -10,7 +10,8 @@ from collections.abc import Callable
 from functools import partial
 
 from vgd_kernel.model.errors import PeerError, RequestError
-from vgd_kernel.model.mqtt import (
+from vgd_kernel.model.net.http import MessageSocket, SocketCall
+from vgd_kernel.model.net.mqtt import (
     Done,
     Handle,
     MqttListener,
@@ -18,7 +19,6 @@ from vgd_kernel.model.mqtt import (
     MqttOptions,
     MqttSubscription,
 )
-from vgd_kernel.model.network import MessageSocket, SocketCall
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.http_client import AiohttpSession
 from vgd_kernel.services.network.mqtt_limits import BrokerLimits
@@ -36,14 +36,14 @@ CLOSE_LIMIT_S = 0.5
 
 
 class OwnMqttConnector:
-    """Implements `model.mqtt.MqttConnector`."""
+    """Implements `model.net.mqtt.MqttConnector`."""
 
     def __init__(self, handle: Handle | None = None) -> None:
         """Take what tells when messages are handled; without it they are acknowledged at once."""
         self._handle = handle
 
     def acknowledging(self, handle: Handle) -> OwnMqttConnector:
-        """See `model.mqtt.MqttConnector`."""
+        """See `model.net.mqtt.MqttConnector`."""
         return OwnMqttConnector(handle)
 
     def connect(self, options: MqttOptions, listener: MqttListener) -> ReconnectingClient:
@@ -72,12 +72,12 @@ class _InOrder:
 
 
 class ReconnectingClient:
-    """Implements `model.mqtt.MqttClient`."""
+    """Implements `model.net.mqtt.MqttClient`."""
 
     def __init__(
         self, options: MqttOptions, listener: MqttListener, handle: Handle | None = None
     ) -> None:
-        """Begin to connect; see `model.mqtt.MqttConnector.acknowledging` for ``handle``."""
+        """Begin to connect; see `model.net.mqtt.MqttConnector.acknowledging` for ``handle``."""
         self._options = options
         self._handle = handle
         self._acknowledgements = _InOrder()

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from vgd_kernel.model.mqtt import MqttMessage, MqttSubscription
+from vgd_kernel.model.net.mqtt import MqttMessage, MqttSubscription
 
 LARGEST_ID = 65535
 """So many packet ids there are, so this many messages may be under way (2.2.1)."""

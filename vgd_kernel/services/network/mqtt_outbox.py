@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.mqtt import Done, MqttMessage
+from vgd_kernel.model.net.mqtt import Done, MqttMessage
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_limits import LARGEST_ID, BrokerLimits
 from vgd_kernel.services.network.mqtt_reasons import OVER_MESSAGES, REFUSED, UNKNOWN_PACKET_ID

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.mqtt import MqttMessage, MqttOptions, MqttSubscription
+from vgd_kernel.model.net.mqtt import MqttMessage, MqttOptions, MqttSubscription
 from vgd_kernel.services.network.mqtt_properties import (
     pack_number,
     pack_properties,

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any, Literal
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.well_formed import to_utf8
+from vgd_kernel.model.values.well_formed import to_utf8
 
 _Kind = Literal["byte", "two", "four", "number", "text", "bytes", "pairs", "flag"]
 

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.mqtt import Done, MqttMessage, MqttSubscription
+from vgd_kernel.model.net.mqtt import Done, MqttMessage, MqttSubscription
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_limits import LARGEST_ID, BrokerLimits, allowed
 from vgd_kernel.services.network.mqtt_outbox import Outbox

@@ -8,7 +8,7 @@ from typing import Any
 from urllib.parse import unquote
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.typed import parse_json
+from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.services.network.query import parse_query
 
 BODY_METHODS = frozenset({"post", "put", "patch", "delete"})

@@ -11,7 +11,7 @@ from email.utils import formatdate, parsedate_to_datetime
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send, date_header, send_answer, until_gone
 from vgd_kernel.services.network.basic_auth import BasicAuth, Password
 from vgd_kernel.services.network.config import StaticFolder

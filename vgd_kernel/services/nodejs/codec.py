@@ -31,8 +31,8 @@ from vgd_kernel.model.js.kinds import (
 )
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.network import HttpRequest
-from vgd_kernel.model.table_values import native_value
+from vgd_kernel.model.net.http import HttpRequest
+from vgd_kernel.model.values.table_values import native_value
 
 MAX_DEPTH = 200
 """Levels of nesting; Python's stack has room for this walk, Node.js's for many more."""

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from vgd_kernel.model.times import Seconds
+from vgd_kernel.model.units.times import Seconds
 
 
 class SecretSettings(BaseModel):

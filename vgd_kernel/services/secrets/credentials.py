@@ -14,11 +14,11 @@ import copy
 from collections.abc import Callable, Container, Iterable, Mapping
 from typing import Any
 
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.literal_secrets import UNCHANGED, references_in, replace_references
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.secretless import secrets_of
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.security.literal_secrets import UNCHANGED, references_in, replace_references
+from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.secrets.intake import VALUE, Intake, marked, unmarked
 
 KEPT = UNCHANGED

@@ -18,9 +18,9 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.files import read_secret
 

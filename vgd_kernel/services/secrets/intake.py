@@ -2,7 +2,7 @@
 
 Credentials and ``cred`` variables leave a *mark*, which forms understand: ``vgd.secrets`` has their
 names, and ``vgd.secretsOf`` their *place* in the store. A secret inside another field leaves a
-reference (`vgd_kernel.model.literal_secrets`).
+reference (`vgd_kernel.model.security.literal_secrets`).
 
 A place is never overwritten here. The same values in the same scope find their place again, and
 other values get a new one, so each revision keeps its own password. The name of a place is random:
@@ -21,15 +21,15 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.literal_secrets import (
+from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.security.literal_secrets import (
     is_literal,
     reference_to,
     references_in,
     replace_literals,
     replace_references,
 )
-from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.secretless import secrets_of
+from vgd_kernel.model.security.secret_stripping import secrets_of
 
 VALUE = "value"
 """Name of the one secret in a place that a reference names."""

@@ -22,12 +22,16 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, TypeVar
 
+from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError, Problem
-from vgd_kernel.model.file_style import FileStyle
 from vgd_kernel.model.flow import Entry, parse_entries
-from vgd_kernel.model.literal_secrets import reference_to, references_in, replace_references
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.secrecy import conceal
+from vgd_kernel.model.security.literal_secrets import (
+    reference_to,
+    references_in,
+    replace_references,
+)
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 from vgd_kernel.services.secrets.credentials import CredentialSet

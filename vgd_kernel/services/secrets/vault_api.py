@@ -24,9 +24,9 @@ from urllib.parse import quote, unquote
 
 import httpx
 
-from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.files import MOST_BYTES, read_secret
 from vgd_kernel.system.http import limited

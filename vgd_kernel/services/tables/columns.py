@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from vgd_kernel.model.times import zone_name
+from vgd_kernel.model.units.times import zone_name
 
 
 def column_apart(series: Any) -> list[Any]:

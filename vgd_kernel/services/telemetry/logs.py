@@ -9,7 +9,7 @@ import threading
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.security.redaction import redact
 
 LEVELS = {
     "debug": logging.DEBUG,

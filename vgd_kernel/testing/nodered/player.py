@@ -16,11 +16,11 @@ from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
 from vgd_kernel.features.nodered.admin.debug import switch_node
 from vgd_kernel.features.nodered.admin.inject import press_node
 from vgd_kernel.features.nodered.runtime.entries import accepted
-from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.paths import get
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
+from vgd_kernel.model.values.paths import get
 from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.features.nodered.admin.encoding import encode as encode_value
-from vgd_kernel.model.events import DebugMessage, LogRecord, StatusChanged
 from vgd_kernel.model.js.values import to_text
+from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord, StatusChanged
 from vgd_kernel.testing.nodered.values import encode
 
 _UNSTEADY = frozenset({"_session", "ip", "port"})

@@ -1,6 +1,6 @@
 /**
  * Two flows that grew from one become one again. The rules stand in the twin,
- * `vgd_kernel/model/revisions/merging.py`.
+ * `vgd_kernel/model/revisions/three_way.py`.
  */
 
 import { canonicalKeys } from '../canonical.js';

@@ -16,7 +16,7 @@ from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.ai.nodes.chat_model import ChatModel
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import StatusChanged
+from vgd_kernel.model.telemetry.events import StatusChanged
 from vgd_kernel.testing.clock import VirtualClock
 
 KEY = {"credentials": {"key": "sesame-1234"}}

@@ -4,9 +4,9 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.features.deployments.control.catalog import check_placement
+from vgd_kernel.model.distribution.partitions import cut
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.partitions import cut
-from vgd_kernel.model.placement import Placement
 
 
 def chat(**placements):

@@ -9,7 +9,7 @@ from model_server import Call, Refuse, Say
 from patience import PATIENCE_S
 
 from vgd_kernel import app
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 

@@ -24,9 +24,9 @@ from vgd_kernel.features.deployments.worker import hosted_http
 from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import installed
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.network import HttpServer
-from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings

@@ -18,7 +18,7 @@ from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.store.replicas import CopyTable
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.monitoring.collector import ClusterSamples
-from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.telemetry.snapshot import Sample
 
 pytestmark = pytest.mark.asyncio

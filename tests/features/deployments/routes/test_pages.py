@@ -8,7 +8,7 @@ from tornado.websocket import websocket_connect
 from waiting import until_value
 
 from vgd_kernel.features.deployments.routes import page_proxy
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 

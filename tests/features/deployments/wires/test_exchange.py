@@ -14,7 +14,7 @@ from waiting import until
 from vgd_kernel.features.deployments.wires import TO_ALL, Peer, link, receiver, sockets
 from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.network import HttpRequest, HttpResponse, StreamedBody
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse, StreamedBody
 from vgd_kernel.services import parcels
 from vgd_kernel.services.parcels import size
 

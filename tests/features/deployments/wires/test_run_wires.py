@@ -13,8 +13,8 @@ from waiting import until
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.features.deployments.wires import Bounds, RunWires
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
-from vgd_kernel.model.partitions import cut
-from vgd_kernel.model.placement import Placement
+from vgd_kernel.model.distribution.partitions import cut
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings

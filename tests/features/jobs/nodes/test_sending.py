@@ -32,7 +32,7 @@ from vgd_kernel.features.jobs.nodes._text import as_text
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.validation import stored_notify
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.confinement import FOLDER, Policy
+from vgd_kernel.model.security.confinement import FOLDER, Policy
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.secrets import SecretStore
 

@@ -22,7 +22,7 @@ from vgd_kernel.features.kubernetes.operator.document import deployment_request
 from vgd_kernel.features.kubernetes.operator.needs import Needs
 from vgd_kernel.features.kubernetes.operator.spec import FlowSpec, ResourceError, read_spec
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.graph import check
+from vgd_kernel.model.checks.validation import check
 from vgd_kernel.model.rights import ROLES
 from vgd_kernel.settings import PROCESS_VARIABLES, Settings, read_settings
 

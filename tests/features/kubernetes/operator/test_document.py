@@ -8,9 +8,9 @@ from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.features.kubernetes.operator.document import deployment_request, secret_variable
 from vgd_kernel.features.kubernetes.operator.spec import ResourceError, read_spec
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.expand import expand
-from vgd_kernel.model.graph import check
-from vgd_kernel.model.homes import is_node
+from vgd_kernel.model.checks.validation import check
+from vgd_kernel.model.distribution.partition_map import is_node
+from vgd_kernel.model.document.expand import expand
 
 NODES = [
     {"type": "inject", "id": "tick"},

@@ -14,7 +14,7 @@ from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.vault import CredentialsError
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.events import Event, StatusChanged
+from vgd_kernel.model.telemetry.events import Event, StatusChanged
 from vgd_kernel.services.secrets.cipher import encrypt
 
 pytestmark = pytest.mark.asyncio

@@ -25,8 +25,8 @@ from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.nodes.sql import Sql
 from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import installed
-from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.errors import FlowError, NodeConfigError
+from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.inspection import choice_questions
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 

@@ -9,7 +9,7 @@ import pytest
 from vgd_kernel.features.tables.nodes import _frames
 from vgd_kernel.features.tables.nodes._frames import rows_of, to_frame
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.table_values import native_rows
+from vgd_kernel.model.values.table_values import native_rows
 from vgd_kernel.testing import NodeOutcome
 
 Play = Callable[..., NodeOutcome]

@@ -7,7 +7,7 @@ import pytest
 from plotly import graph_objects
 
 from vgd_kernel.features.tables.nodes.plot import MIME
-from vgd_kernel.model.events import Displayed
+from vgd_kernel.model.telemetry.events import Displayed
 from vgd_kernel.testing import NodeOutcome
 
 Play = Callable[..., NodeOutcome]

@@ -27,9 +27,9 @@ from vgd_kernel.features.tables.nodes.report import Report
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.confinement import Policy, SandboxError
-from vgd_kernel.model.confinement_rules import check_allowed
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.security.confinement import Policy, SandboxError
+from vgd_kernel.model.security.confinement_rules import check_allowed
 from vgd_kernel.testing.clock import VirtualClock
 
 CSV = b"Prices\nitem;price\ntea;1,5\njam;n/a\nfig;2\n"

@@ -12,9 +12,9 @@ from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.plan.planner import LazyPlanner
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.confinement import FOLDER, Policy
-from vgd_kernel.model.events import LogRecord
+from vgd_kernel.model.security.confinement import FOLDER, Policy
 from vgd_kernel.model.services import HeavyWork
+from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pool import Pool

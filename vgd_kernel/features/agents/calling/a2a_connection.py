@@ -37,7 +37,7 @@ from vgd_kernel.features.agents.calling.sdk_http import (
     wire_failure,
 )
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
-from vgd_kernel.model.guard import guard_of
+from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.system.retry import backoff_s
 
 CARD_PATH = ".well-known/agent-card.json"

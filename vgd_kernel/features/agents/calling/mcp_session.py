@@ -21,7 +21,7 @@ from vgd_kernel.features.agents.calling.mcp_sign_in import sign_in_auth
 from vgd_kernel.features.agents.calling.sdk_http import Exchange, SiteAuth, exchange, open_client
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.routing.link import RouterLink
-from vgd_kernel.model.guard import guard_of
+from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.system.tasks import cancel_and_wait
 
 MAX_PAGES = 100

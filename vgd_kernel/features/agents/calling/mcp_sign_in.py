@@ -21,7 +21,7 @@ from mcp.client.oauth import (
 )
 
 from vgd_kernel.features.agents.routing.link import RouterLink
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.system.tasks import cancel_and_wait
 
 SIGN_IN_TIMEOUT_S = 600.0

@@ -15,7 +15,7 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 
 from vgd_kernel.features.agents.calling.payloads import decode, encode
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
-from vgd_kernel.model.mqtt import (
+from vgd_kernel.model.net.mqtt import (
     MqttClient,
     MqttConnector,
     MqttMessage,
@@ -23,7 +23,7 @@ from vgd_kernel.model.mqtt import (
     MqttSubscription,
     Version,
 )
-from vgd_kernel.model.tls import relax_x509_checks
+from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.system.rpc import PendingRequests
 
 _FLAG = {"": True, "true": True, "1": True, "false": False, "0": False}
@@ -37,7 +37,7 @@ _QUERY: Mapping[str, Mapping[str, Any]] = {
 class _Session:
     """One connection to a broker. It does not reconnect, because the router retries.
 
-    Implements `vgd_kernel.model.mqtt.MqttListener`.
+    Implements `vgd_kernel.model.net.mqtt.MqttListener`.
     """
 
     def __init__(self, connector: MqttConnector, options: MqttOptions) -> None:

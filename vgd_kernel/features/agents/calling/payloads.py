@@ -11,7 +11,7 @@ import msgspec
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.values.well_formed import well_formed
 
 JSON = "application/json"
 

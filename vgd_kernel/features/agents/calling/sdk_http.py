@@ -20,8 +20,8 @@ import httpx2
 
 from vgd_kernel.features.agents.calls import CallFailedError, Site, Target, too_large
 from vgd_kernel.features.agents.routing.statuses import network_failure, status_failure
-from vgd_kernel.model.confinement import SandboxError
-from vgd_kernel.model.guard import NO_GUARD, Guard
+from vgd_kernel.model.security.confinement import SandboxError
+from vgd_kernel.model.security.guard import NO_GUARD, Guard
 
 _EVENT_END = re.compile(rb"\n\r?\n|\r\r")
 

@@ -12,7 +12,7 @@ from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.fields import field
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.js.mustache import compile_template, tokenize
-from vgd_kernel.model.tools import listed_names, missing_property
+from vgd_kernel.model.llm.tools import listed_names, missing_property
 
 MAX_FIELDS = 100
 """Limit for one form; further arguments can come from the message."""

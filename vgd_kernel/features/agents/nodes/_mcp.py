@@ -11,9 +11,7 @@ from vgd_kernel.features.agents.nodes._calling import router_of
 from vgd_kernel.features.agents.router import Caller, Link
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.node import FindService, config_field
-from vgd_kernel.model.services import ConfigNodes
-from vgd_kernel.model.tools import (
+from vgd_kernel.model.llm.tools import (
     ArgumentError,
     Effect,
     Tool,
@@ -21,6 +19,8 @@ from vgd_kernel.model.tools import (
     tool_name,
     without_parameters,
 )
+from vgd_kernel.model.node import FindService, config_field
+from vgd_kernel.model.services import ConfigNodes
 
 MODULES, EXTRA = ("mcp",), "agents"
 
@@ -54,7 +54,7 @@ async def list_for_form(server: str, what: str, service: FindService) -> list[di
 
 
 class ServerTools:
-    """The object that an ``mcp server`` shares; implements `vgd_kernel.model.tools.Toolbox`."""
+    """The object that an ``mcp server`` shares; implements `vgd_kernel.model.llm.tools.Toolbox`."""
 
     def __init__(self, ctx: Context, link: Link, *, prefix: str, trusts_hints: bool) -> None:
         self.link = link

@@ -10,12 +10,12 @@ from pydantic import Field
 from vgd_kernel.features.agents.addresses import Address, AddressError
 from vgd_kernel.features.agents.calls import MEGABYTE, Login, Target
 from vgd_kernel.model import Context, text_field
-from vgd_kernel.model.circuits import BreakerPolicy
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked, has_environment
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.node import config_field
+from vgd_kernel.model.runtime.circuits import BreakerPolicy
+from vgd_kernel.model.security.credentials import NodeWithCredentials
 
 LOGINS = {
     "none": "None",

@@ -20,13 +20,13 @@ from vgd_kernel.features.agents.nodes._target_config import (
 )
 from vgd_kernel.features.agents.router import Link
 from vgd_kernel.model import Context, NodeSpec, text_field
+from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.guard import Reach
-from vgd_kernel.model.labels import Label
-from vgd_kernel.model.network import HttpServer
-from vgd_kernel.model.tools import Tool, ToolResult, tool_name
+from vgd_kernel.model.llm.tools import Tool, ToolResult, tool_name
+from vgd_kernel.model.net.http import HttpServer
+from vgd_kernel.model.security.guard import Reach
 
 
 class A2aAgent(TargetConfig):
@@ -105,7 +105,7 @@ _SCHEMA = {
 
 
 class RemoteAgent:
-    """The object that an ``a2a agent`` shares; implements `vgd_kernel.model.tools.Toolbox`.
+    """The object that an ``a2a agent`` shares; implements `vgd_kernel.model.llm.tools.Toolbox`.
 
     Attributes:
         look_every_s: The maximum polling interval for a task.

@@ -22,10 +22,10 @@ from vgd_kernel.features.agents.nodes._target_config import shared_by
 from vgd_kernel.features.agents.nodes.a2a_agent import RemoteAgent
 from vgd_kernel.model import Context, Message, NodeSpec, Receive
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.llm.questions import DURABLE_PREFIX
+from vgd_kernel.model.llm.streaming import TEXT, Pieces
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.node import config_field
-from vgd_kernel.model.people import DURABLE_PREFIX
-from vgd_kernel.model.pieces import TEXT, Pieces
 from vgd_kernel.system.retry import backoff_s
 
 MAX_TASKS = 10_000

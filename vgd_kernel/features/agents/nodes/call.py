@@ -18,11 +18,11 @@ from vgd_kernel.features.agents.nodes._calling import (
 from vgd_kernel.features.agents.nodes._target_config import check_address, shared_by
 from vgd_kernel.features.agents.router import Link
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, text_field
+from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.guard import Reach
-from vgd_kernel.model.labels import Label
 from vgd_kernel.model.node import config_field
+from vgd_kernel.model.security.guard import Reach
 
 MAX_SERVICES = 256
 """Limit of services that one node connects to, since messages can name any number."""

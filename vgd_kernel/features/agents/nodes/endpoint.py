@@ -8,10 +8,10 @@ from vgd_kernel.features.agents.addresses import Address, address_hosts
 from vgd_kernel.features.agents.nodes._calling import COLOR, router_of
 from vgd_kernel.features.agents.nodes._target_config import TARGET_FORM, TargetConfig, check_address
 from vgd_kernel.model import Context, NodeSpec, text_field
+from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.guard import Reach
-from vgd_kernel.model.labels import Label
+from vgd_kernel.model.security.guard import Reach
 
 
 class Endpoint(TargetConfig):

@@ -13,11 +13,11 @@ from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, CallH
 from vgd_kernel.features.agents.nodes._target_config import shared_by
 from vgd_kernel.features.agents.router import Link
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, text_field
+from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.labels import Label
+from vgd_kernel.model.llm.tools import Tool
 from vgd_kernel.model.node import FindService, hidden_field
-from vgd_kernel.model.tools import Tool
 
 
 class McpTool(CallingNode):

@@ -10,8 +10,8 @@ from pydantic import Field
 from vgd_kernel.features.agents.nodes._calling import COLOR
 from vgd_kernel.features.agents.offers import Material
 from vgd_kernel.model import Context, Node, NodeSpec, text_field
+from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.fields import checked
-from vgd_kernel.model.labels import Label
 
 _URI = re.compile(r"[A-Za-z][\w+.-]*:(?:[^{}\s]|\{[+#/?&]?\w+(?:,\w+)*\*?\})+")
 

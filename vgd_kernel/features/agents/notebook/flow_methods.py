@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.agents.offers import PROTOCOLS
 from vgd_kernel.model import Node
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.document.partial_runs import nodes_of
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FlowError, NodeConfigError, UnknownNodeError
-from vgd_kernel.model.parts import nodes_of
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.notebook.base_flow import BaseFlow
 
 if TYPE_CHECKING:

@@ -29,7 +29,7 @@ from vgd_kernel.features.agents.offering.a2a_push import Pusher, PushGuard
 from vgd_kernel.features.agents.offering.a2a_tasks import Tasks
 from vgd_kernel.features.agents.offering.catalogue import Entry
 from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, Offering
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
 
 _MODES = ["text/plain", "application/json"]
 _OWN_TYPE = b"application/a2a+json"

@@ -25,7 +25,7 @@ from vgd_kernel.features.agents.offering.context import CALLER, Offering
 from vgd_kernel.features.agents.offering.gate import RefusalError
 from vgd_kernel.features.agents.offering.needs import answer_from
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.telemetry.tracing import TraceContext
 
 MAX_PUSHES = 10
 """Limit of push notification URLs per task."""

@@ -6,7 +6,7 @@ from collections import deque
 from typing import Any
 
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
 
 MAX_RECENT = 200
 

@@ -23,12 +23,12 @@ from vgd_kernel.features.agents.offering.needs import is_for_caller
 from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, OfferSettings
 from vgd_kernel.model.context import Context, Timer
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
+from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
+from vgd_kernel.model.llm.streaming import END, TEXT, Piece, piece_of
+from vgd_kernel.model.llm.tools import ArgumentError, Tool
 from vgd_kernel.model.message import Message, clone_value
-from vgd_kernel.model.people import DURABLE_PREFIX, QUESTION, Question
-from vgd_kernel.model.pieces import END, TEXT, Piece, piece_of
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.tools import ArgumentError, Tool
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.telemetry.tracing import TraceContext
 
 MAX_OPEN = 5000
 """Limit of running and waiting calls together."""

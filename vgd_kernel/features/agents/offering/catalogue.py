@@ -10,8 +10,8 @@ from typing import Any
 from vgd_kernel.features.agents.offers import Entrance, Material
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.schemas import Validator
-from vgd_kernel.model.tools import ArgumentError, Tool, Toolbox
+from vgd_kernel.model.llm.schemas import Validator
+from vgd_kernel.model.llm.tools import ArgumentError, Tool, Toolbox
 
 
 class UnknownEntryError(FlowError):
@@ -53,7 +53,7 @@ class Entry:
 
     @property
     def effect(self) -> str:
-        """See `vgd_kernel.model.tools.Effect`."""
+        """See `vgd_kernel.model.llm.tools.Effect`."""
         return self.source.effect if isinstance(self.source, Tool) else "reads"
 
     @cached_property

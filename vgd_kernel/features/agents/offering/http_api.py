@@ -23,8 +23,8 @@ from vgd_kernel.features.agents.offering.gate import RefusalError
 from vgd_kernel.features.agents.offering.needs import answer_from
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import AsgiApp
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.net.http import AsgiApp
+from vgd_kernel.model.telemetry.tracing import TraceContext
 
 _STATUS = {"EINVAL": 400, "EDENIED": 403, "ECANCELED": 409, "ESTOPPED": 503, "ETIMEDOUT": 504}
 """The HTTP status for each error code of a failed call; 500 for any other."""

@@ -24,8 +24,8 @@ from vgd_kernel.features.agents.offering.context import CALLER, Offering
 from vgd_kernel.features.agents.offering.needs import ANSWER, Need, is_for_caller, needs_of
 from vgd_kernel.features.agents.offers import LOG, PROGRESS
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.people import Question
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.llm.questions import Question
+from vgd_kernel.model.telemetry.tracing import TraceContext
 
 SAMPLED_TOKENS = 1000
 """The token limit of a sampling request to the caller's model."""

@@ -30,8 +30,8 @@ from vgd_kernel.features.agents.offering.mcp_rounds import Request, Round
 from vgd_kernel.features.agents.offering.needs import value_from
 from vgd_kernel.features.agents.offers import Material
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import AsgiApp
-from vgd_kernel.model.tools import ArgumentError
+from vgd_kernel.model.llm.tools import ArgumentError
+from vgd_kernel.model.net.http import AsgiApp
 
 POLL_S = 3.0
 """The interval at which the published lists are checked for changes."""

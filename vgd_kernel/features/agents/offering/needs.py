@@ -9,8 +9,8 @@ from typing import Any
 
 from vgd_kernel.features.agents.offers import REQUESTS
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.people import Question
-from vgd_kernel.model.schemas import Validator
+from vgd_kernel.model.llm.questions import Question
+from vgd_kernel.model.llm.schemas import Validator
 
 ANSWER = "answer"
 """Name of the one need of a plain question, and of the one field in the form for a text."""

@@ -19,7 +19,7 @@ from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
 from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import AsgiApp, HttpServer
+from vgd_kernel.model.net.http import AsgiApp, HttpServer
 from vgd_kernel.system.http import TooLargeError, read_all
 
 MAX_REQUEST_BYTES = 4 * 1024 * 1024

@@ -13,9 +13,9 @@ from urllib.parse import quote_plus, urlencode
 from vgd_kernel.features.agents.calls import MEGABYTE, CallFailedError, Target
 from vgd_kernel.features.agents.routing.statuses import network_failure, status_failure
 from vgd_kernel.model.errors import RequestError
-from vgd_kernel.model.network import HttpAnswer, HttpCall, http_session
+from vgd_kernel.model.net.http import HttpAnswer, HttpCall, http_session
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.secrecy import conceal
+from vgd_kernel.model.security.redaction import conceal
 
 _SENDABLE = re.compile(r"[\x20-\x7e]+")
 _LIFE_USED = 0.9

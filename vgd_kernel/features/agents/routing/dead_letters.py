@@ -8,10 +8,10 @@ from typing import Any
 from vgd_kernel.engine.state.snapshot import is_plain
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.llm.questions import DURABLE_PREFIX
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone_value
-from vgd_kernel.model.people import DURABLE_PREFIX
-from vgd_kernel.model.preview import preview
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.model.values.preview import preview
 
 MAX_LETTERS = 10_000
 """Per node: a night of one failure every three seconds. Catch nodes still get the rest."""

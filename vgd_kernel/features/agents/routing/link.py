@@ -23,12 +23,12 @@ from vgd_kernel.features.agents.calls import (
 )
 from vgd_kernel.features.agents.routing.credentials import Credentials
 from vgd_kernel.features.agents.routing.retries import Retries
-from vgd_kernel.model.circuits import Breaker
 from vgd_kernel.model.context import Context
+from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.people import Question
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.runtime.circuits import Breaker
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.telemetry.tracing import TraceContext
 from vgd_kernel.system.rpc import PendingRequests
 
 logger = logging.getLogger(__name__)

@@ -13,7 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.model.circuits import BreakerPolicy
+from vgd_kernel.model.runtime.circuits import BreakerPolicy
 from vgd_kernel.system.retry import backoff_s
 
 MAX_DELAY_S = 60.0

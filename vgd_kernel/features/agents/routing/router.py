@@ -18,14 +18,14 @@ from vgd_kernel.features.agents.routing.dead_letters import (
     summary_of,
 )
 from vgd_kernel.features.agents.routing.link import RouterLink
-from vgd_kernel.model.circuits import Circuits
-from vgd_kernel.model.confinement import SandboxError, how_to_grant
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.message import Message, clone_value
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.runtime.circuits import Circuits
+from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
+from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.telemetry.tracing import TraceContext
 
 RECENT_CALLS = 50
 """Calls retained per node; more than a panel shows at a glance."""

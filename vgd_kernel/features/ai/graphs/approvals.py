@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from vgd_kernel.model.people import Question
-from vgd_kernel.model.schemas import Validator
+from vgd_kernel.model.llm.questions import Question
+from vgd_kernel.model.llm.schemas import Validator
 
 _DECISIONS = {"yes": "approve", "no": "reject"}
 _TEXT = {"type": "string"}

@@ -21,9 +21,9 @@ from langgraph.types import Command, interrupt
 
 from vgd_kernel.engine.execution.graph_steps import Outcome
 from vgd_kernel.engine.execution.shared_state import to_record
-from vgd_kernel.model.graphs import GraphShape
+from vgd_kernel.model.document.graphs import GraphShape
+from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED, Message, clone
-from vgd_kernel.model.people import Question
 
 Letter = dict[str, Any]
 Action = Callable[[Any], Awaitable[Any]]

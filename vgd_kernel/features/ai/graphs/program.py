@@ -17,9 +17,9 @@ from vgd_kernel.features.ai.graphs.drawn import DrawnGraph, node_name
 from vgd_kernel.features.ai.graphs.packing import MessagePacker
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.graphs import GraphShape
+from vgd_kernel.model.document.graphs import GraphShape
+from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone
-from vgd_kernel.model.people import Question
 
 _turn: ContextVar[Message] = ContextVar("turn")
 """The message that began the turn of the thread that this task works for."""

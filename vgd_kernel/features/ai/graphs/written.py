@@ -22,9 +22,9 @@ from vgd_kernel.features.ai.graphs.code_module import execute
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import Message, clone_value
-from vgd_kernel.model.people import Question
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.values.serialize import to_jsonable
 
 PAUSE = "pause"
 """In place of the id of an interrupt: the graph stopped by ``interrupt_before`` or ``_after``."""

@@ -33,15 +33,15 @@ from vgd_kernel.features.ai.models.providers import is_compatible
 from vgd_kernel.features.ai.models.spending import check_budgets, cost_of, spend, spending
 from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.features.ai.models.turns import outgoing
-from vgd_kernel.model.circuits import Attempt, CircuitOpenError, Circuits
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.libraries import import_failure
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.schemas import Validator
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.tools import Tool
+from vgd_kernel.model.llm.schemas import Validator
+from vgd_kernel.model.llm.tools import Tool
+from vgd_kernel.model.runtime.circuits import Attempt, CircuitOpenError, Circuits
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.model.security.redaction import redact
 
 PROBE_TOKENS = 16
 """The lowest limit that OpenAI's models accept."""

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from vgd_kernel.features.ai.chat_models import ModelError, ModelSettings
-from vgd_kernel.model.secrecy import REDACTED, redact
+from vgd_kernel.model.security.redaction import REDACTED, redact
 from vgd_kernel.system.retry import backoff_s, parse_retry_after
 
 TRANSIENT = frozenset({"unreachable", "rate-limit", "server", "cut"})

@@ -1,4 +1,4 @@
-"""Records a conversation as a test case of its flow; see `vgd_kernel.model.cases`.
+"""Records a conversation as a test case of its flow; see `vgd_kernel.model.document.cases`.
 
 During a turn, `StepRecorder` records each model's input and output, human answers, and the messages
 that reach *chat out*. The case replays human answers and (unless it is *live*) model outputs as
@@ -12,11 +12,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, Json, chat_message
-from vgd_kernel.model import Message, Node, paths
-from vgd_kernel.model.cases import Expected, FlowCase, Given
+from vgd_kernel.model import Message, Node
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.document.cases import Expected, FlowCase, Given
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.values import paths
+from vgd_kernel.model.values.serialize import to_jsonable
 
 MAX_RECORDED_CHARS = 200_000
 """The limit for one property as JSON; a larger one does not belong in a flow file."""

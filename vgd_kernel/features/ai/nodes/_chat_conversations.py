@@ -27,14 +27,14 @@ from vgd_kernel.features.ai.nodes._chat_turn import (
 )
 from vgd_kernel.features.ai.nodes._chat_uploads import Uploads, passages_of
 from vgd_kernel.model import Context, Message
+from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.folders import absolute_file, default_file
-from vgd_kernel.model.people import MAX_ANSWER_CHARS, QUESTION
-from vgd_kernel.model.pieces import ERROR, TEXT, Piece
-from vgd_kernel.model.platform_context import observer_context, platform
+from vgd_kernel.model.llm.questions import MAX_ANSWER_CHARS, QUESTION
+from vgd_kernel.model.llm.streaming import ERROR, TEXT, Piece
+from vgd_kernel.model.runtime.folders import absolute_file, default_file
+from vgd_kernel.model.runtime.platform_context import observer_context, platform
 from vgd_kernel.model.services import Workplace, Workplaces
-from vgd_kernel.model.type_names import builtin_type
 
 ResultT = TypeVar("ResultT")
 

@@ -9,8 +9,8 @@ from typing import Any, Literal
 
 from vgd_kernel.features.ai.attachments import ATTACHED, JUST_ATTACHED
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.model.values.well_formed import well_formed
 
 State = Literal["working", "waiting", "done", "stopped", "failed"]
 Json = dict[str, Any]

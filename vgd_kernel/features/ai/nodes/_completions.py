@@ -27,11 +27,11 @@ from vgd_kernel.features.ai.nodes._chat_store import ChatStore
 from vgd_kernel.features.ai.nodes._chat_turn import MAX_RESPONSE_CHARS, ChatTurn, Json
 from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
 from vgd_kernel.model import Message, Node
+from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import HttpServer
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.net.http import HttpServer
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.system.http import RateLimiter, TooLargeError, read_all
 
 MAX_BYTES = 3 * IMAGE_BYTES

@@ -14,8 +14,8 @@ from vgd_kernel.features.ai.nodes._sessions import Sessions, session_of
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
 from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
 from vgd_kernel.model import Context, Message
-from vgd_kernel.model.pieces import Pieces
-from vgd_kernel.model.tools import Tool
+from vgd_kernel.model.llm.streaming import Pieces
+from vgd_kernel.model.llm.tools import Tool
 
 
 @dataclass(slots=True)

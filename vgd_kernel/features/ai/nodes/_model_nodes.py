@@ -11,7 +11,7 @@ from vgd_kernel.features.ai.attachments import ATTACHED
 from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, Usage
 from vgd_kernel.model import Context, Message, Receive, code_field, config_field
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.pieces import END, piece_of
+from vgd_kernel.model.llm.streaming import END, piece_of
 
 MESSAGES_PER_SLOT = 4
 """Concurrent messages per model request slot, since some wait for a tool or a session."""

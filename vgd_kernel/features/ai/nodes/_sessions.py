@@ -15,8 +15,8 @@ from weakref import WeakValueDictionary
 from vgd_kernel.features.ai.chat_models import Turn
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.people import DURABLE_PREFIX
-from vgd_kernel.model.tools import own_session
+from vgd_kernel.model.llm.questions import DURABLE_PREFIX
+from vgd_kernel.model.llm.tools import own_session
 
 MAX_SESSIONS = 1_000
 """The limit per node; the least recently used session is evicted."""

@@ -10,7 +10,7 @@ from typing import Any
 from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, Turn, Usage
 from vgd_kernel.features.ai.nodes._turns import system_turns
 from vgd_kernel.model import Context
-from vgd_kernel.model.schemas import Validator
+from vgd_kernel.model.llm.schemas import Validator
 
 ATTEMPTS = 2
 """A model that has been shown its mistake once seldom does better the next time."""

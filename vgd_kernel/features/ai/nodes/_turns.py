@@ -13,9 +13,9 @@ from vgd_kernel.features.ai.attachments import ATTACHED
 from vgd_kernel.features.ai.chat_models import Turn
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.table_values import native_list
-from vgd_kernel.model.tools import ToolResult
+from vgd_kernel.model.llm.tools import ToolResult
+from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.model.values.table_values import native_list
 from vgd_kernel.system.encodings import marked_encoding
 
 MAX_CHARACTERS = 4_000_000

@@ -27,13 +27,11 @@ from vgd_kernel.features.ai.nodes._sessions import Sessions, session_of
 from vgd_kernel.features.ai.nodes._structured import ask_for_json
 from vgd_kernel.features.ai.nodes._turns import as_text, sources_of, split_images
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, clone, clone_value, code_field
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.people import DURABLE_PREFIX, QUESTION, Question
-from vgd_kernel.model.pieces import Pieces
-from vgd_kernel.model.schemas import (
+from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
+from vgd_kernel.model.llm.schemas import (
     Property,
     Validator,
     check_rows,
@@ -41,8 +39,8 @@ from vgd_kernel.model.schemas import (
     parse_schema,
     rows_form,
 )
-from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.tools import (
+from vgd_kernel.model.llm.streaming import Pieces
+from vgd_kernel.model.llm.tools import (
     ALWAYS_PASSED,
     ArgumentError,
     Tool,
@@ -51,7 +49,9 @@ from vgd_kernel.model.tools import (
     tool_context,
     tools_of,
 )
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.system.tasks import cancel_and_wait
 
 _APPROVED = f"{DURABLE_PREFIX}approved:"

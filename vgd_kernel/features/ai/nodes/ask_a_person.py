@@ -8,12 +8,13 @@ from typing import Any, ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
-from vgd_kernel.model import UNDEFINED, Context, Message, NodeSpec, Receive, paths, text_field
-from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model import UNDEFINED, Context, Message, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import field
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.mustache import compile_template
-from vgd_kernel.model.people import Question
+from vgd_kernel.model.llm.questions import Question
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.values import paths
 
 
 class AskAPerson(NodeWithCredentials):

@@ -19,13 +19,13 @@ from vgd_kernel.features.ai.chat_models import (
 )
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR
 from vgd_kernel.model import Context, Label, NodeSpec, code_field, config_field, text_field
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.guard import Reach, hosts_named
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.secrecy import conceal
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.security.guard import Reach, hosts_named
+from vgd_kernel.model.security.redaction import conceal
 
 _PER_MILLION = "Per million tokens. Leave empty to use the list price, if known."
 _RESERVED = {"model", "messages", "contents", "input", "tools", "stream", "n", "max_tokens"}

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from typing import ClassVar
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
+from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.pieces import END, piece_of
-from vgd_kernel.model.platform_context import observer_context
-from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.llm.streaming import END, piece_of
+from vgd_kernel.model.runtime.platform_context import observer_context
 
 
 class ChatOut(Node):

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, clone, hidden_field
-from vgd_kernel.model.graphs import DONE, StepReports
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.document.graphs import DONE, StepReports
+from vgd_kernel.model.runtime.platform_context import platform
 
 
 class GraphStep(Node):

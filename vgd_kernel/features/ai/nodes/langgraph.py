@@ -18,10 +18,10 @@ from vgd_kernel.features.ai.graph_model import (
 )
 from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
 from vgd_kernel.model import Context, Label, NodeSpec, Receive, code_field, text_field
-from vgd_kernel.model.credentials import NodeWithCredentials
-from vgd_kernel.model.expand import Expanded
+from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.security.credentials import NodeWithCredentials
 
 _FORM = {
     "source": hint(

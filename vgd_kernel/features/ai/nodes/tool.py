@@ -13,17 +13,17 @@ from vgd_kernel.features.ai.nodes._model_nodes import COLOR
 from vgd_kernel.features.ai.nodes._signatures import Signature, declared, signature_of
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, sources_of
 from vgd_kernel.model import Context, Message, Node, NodeSpec, clone_value, code_field, text_field
-from vgd_kernel.model.confinement import Policy, policy_of
+from vgd_kernel.model.document.wiring import returns
 from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.pieces import piece_of
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.python_environment import installation_of
-from vgd_kernel.model.schemas import Property, check_rows, parse_schema, rows_form
-from vgd_kernel.model.tools import Effect, ToolResult, tool_name
-from vgd_kernel.model.tools import Tool as ModelTool
-from vgd_kernel.model.wiring import returns
+from vgd_kernel.model.llm.schemas import Property, check_rows, parse_schema, rows_form
+from vgd_kernel.model.llm.streaming import piece_of
+from vgd_kernel.model.llm.tools import Effect, ToolResult, tool_name
+from vgd_kernel.model.llm.tools import Tool as ModelTool
+from vgd_kernel.model.python.environment import installation_of
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.security.confinement import Policy, policy_of
 
 
 class Tool(Node):
@@ -108,7 +108,7 @@ class Tool(Node):
 
 
 class WiredTool:
-    """Implements `vgd_kernel.model.tools.Toolbox` and an offer's `Entrance` for a tool node."""
+    """Implements `vgd_kernel.model.llm.tools.Toolbox` and an offer's `Entrance` for a tool node."""
 
     def __init__(self, ctx: Context, config: Tool) -> None:
         """Listen for returned messages and for errors."""

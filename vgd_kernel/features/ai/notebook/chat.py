@@ -11,9 +11,9 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.cases import FlowCase, add_case, cases_of, parse_case
+from vgd_kernel.model.document.cases import FlowCase, add_case, cases_of, parse_case
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
-from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook.front_ends import reconnect
 from vgd_kernel.notebook.output import _is_watched
 
@@ -212,7 +212,7 @@ class Chat:
         if self._flow is None:
             raise FlowError(
                 "A deployment cannot be modified. Get the case with chat.case(name), and add it "
-                "to the flow with vgd_kernel.model.cases.add_case."
+                "to the flow with vgd_kernel.model.document.cases.add_case."
             )
         case = self.case(name, live=live)
         self._flow.take_edits()

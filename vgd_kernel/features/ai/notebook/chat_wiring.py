@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.ai.graph_model import GRAPH_TYPE, is_drawn
 from vgd_kernel.features.ai.notebook.chat import Chat
+from vgd_kernel.model.document.layout import STEP_X, STEP_Y
+from vgd_kernel.model.document.partial_runs import nodes_of
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.layout import STEP_X, STEP_Y
-from vgd_kernel.model.parts import nodes_of
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.wiring import wires_of
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow

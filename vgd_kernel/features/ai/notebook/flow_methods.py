@@ -9,12 +9,12 @@ from vgd_kernel.features.ai.graph_model import GRAPH_TYPE, find_graphs
 from vgd_kernel.features.ai.notebook.graph_code import graph_fields, is_graph
 from vgd_kernel.features.ai.sugar import json_text
 from vgd_kernel.model import Node
-from vgd_kernel.model.credentials import NodeWithCredentials
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
-from vgd_kernel.model.expand import expand
 from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.node import DOCUMENT_FIELDS
-from vgd_kernel.model.type_names import builtin_type
+from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.node_ref import NodeLike
 

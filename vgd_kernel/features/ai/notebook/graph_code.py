@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.literals import Literals, NoLiteralError
 from vgd_kernel.notebook.needed_code import NeededCode
 

@@ -16,10 +16,10 @@ from langgraph.graph.state import CompiledStateGraph
 from vgd_kernel.engine.execution.graph_steps import GraphSteps, Outcome
 from vgd_kernel.features.ai.graph_model import find_graphs
 from vgd_kernel.features.ai.graphs.drawn import Action, DrawnGraph, node_name
+from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.expand import Expanded
+from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.people import Question
 from vgd_kernel.model.registry import canonical_type
 from vgd_kernel.notebook.loop import engine_loop
 

@@ -21,13 +21,13 @@ from vgd_kernel.features.tables.inspection.previews import TablePreviews
 from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import LogRecord
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.folders import FlowFolder
-from vgd_kernel.model.literal_secrets import is_secret_name
 from vgd_kernel.model.pins import pins_of
-from vgd_kernel.model.secrecy import SHORTEST
-from vgd_kernel.model.variables import Variables
+from vgd_kernel.model.runtime.folders import FlowFolder
+from vgd_kernel.model.runtime.notebook_variables import Variables
+from vgd_kernel.model.security.literal_secrets import is_secret_name
+from vgd_kernel.model.security.redaction import SHORTEST
+from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.notebook.calls import Calls
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.settings import process_environment, secret_variables, whole_environment

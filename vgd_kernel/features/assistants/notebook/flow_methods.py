@@ -11,7 +11,7 @@ from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.revisions.difference import differences
-from vgd_kernel.model.revisions.merging import merge
+from vgd_kernel.model.revisions.three_way import merge
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.revisions import Differences
 

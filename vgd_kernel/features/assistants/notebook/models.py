@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.assistants.settings import AssistantSettings
-from vgd_kernel.model.confinement import SANDBOX_TYPE
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.security.confinement import SANDBOX_TYPE
 from vgd_kernel.settings import read_settings
 
 _TYPE = "chat model"

@@ -15,7 +15,7 @@ from vgd_kernel.cli.progress import Progress
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.hub.cli.hub_folder import hub_in
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.sizes import size_text
+from vgd_kernel.model.units.sizes import size_text
 from vgd_kernel.settings import Settings, secrets_folder, state_folder
 from vgd_kernel.system.signals import treat_termination_as_interrupt
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from vgd_kernel.features.community.palette.manifests import table
-from vgd_kernel.model.packages import PACKAGES
+from vgd_kernel.model.catalog.npm_packages import PACKAGES
 
 _STRUCTURE = frozenset({"tab", "group", "subflow", "junction", "global-config"})
 

@@ -17,7 +17,7 @@ from vgd_kernel.features.community.palette.specs import (
     not_allowed,
     parse_spec,
 )
-from vgd_kernel.model.packages import PACKAGES
+from vgd_kernel.model.catalog.npm_packages import PACKAGES
 
 MOST_PACKAGES = 30
 """Packages that are looked up, or installed, at a time."""

@@ -18,7 +18,7 @@ from vgd_kernel.features.deployments.rollouts.model import (
     Aspect,
     Rollout,
 )
-from vgd_kernel.model.faults import shown
+from vgd_kernel.model.telemetry.faults import shown
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

@@ -12,8 +12,8 @@ from typing import Any
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.worker.status_file import read_reports
-from vgd_kernel.model.placement import WHEN_ALONE
-from vgd_kernel.model.times import format_duration, local_time
+from vgd_kernel.model.distribution.placement import WHEN_ALONE
+from vgd_kernel.model.units.times import format_duration, local_time
 from vgd_kernel.services.cluster.card import describe_labels
 
 Report = Mapping[str, Any]

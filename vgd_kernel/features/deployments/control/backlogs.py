@@ -27,9 +27,9 @@ from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.replicas import copy_id, deployment_of, replica_of
 from vgd_kernel.features.deployments.wires.backlogs import STALLED_S
 from vgd_kernel.features.deployments.wires.run_wires import LOSS_SHOWN_S
+from vgd_kernel.model.distribution.partitions import Crossing
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.partitions import Crossing
+from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import WorkerCard
 
 Json = dict[str, Any]

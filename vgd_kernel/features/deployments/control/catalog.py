@@ -20,12 +20,18 @@ from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.replicas import Part, Staging
 from vgd_kernel.features.deployments.store.deployments import Deployment, DeploymentTable, Revision
 from vgd_kernel.features.edge.table_model import DEFAULT_TABLE
-from vgd_kernel.model.expand import expand
+from vgd_kernel.model.distribution.partitions import (
+    Crossing,
+    Cut,
+    check_groups,
+    check_replicas,
+    cut,
+)
+from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.partitions import Crossing, Cut, check_groups, check_replicas, cut
-from vgd_kernel.model.placement import Placement
-from vgd_kernel.model.python_environment import declarations
+from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.registry import Registry, has_type, installed
 from vgd_kernel.services.store import Store
 

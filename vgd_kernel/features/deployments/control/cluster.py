@@ -15,7 +15,7 @@ from vgd_kernel.features.deployments.control.directory import CardMerger, DaskDi
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
 from vgd_kernel.features.deployments.mesh.startup import open_mesh
 from vgd_kernel.model.errors import PeerError, PlatformError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings

@@ -64,9 +64,9 @@ from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.vitals import Vitals, poll_vitals
 from vgd_kernel.model.errors import WorkerLostError
-from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import RESTART, WorkerCard
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store

@@ -23,7 +23,7 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.features.deployments.card_file import await_card
 from vgd_kernel.features.deployments.control.dashboard import Dashboard
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER, ClusterSettings
 from vgd_kernel.services.cluster.dask_import import import_distributed

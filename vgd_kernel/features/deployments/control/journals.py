@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from vgd_kernel.features.deployments.store.journal import Cursor, JournalTable, Record
-from vgd_kernel.model.events import LogLevel, LogRecord
+from vgd_kernel.model.telemetry.events import LogLevel, LogRecord
 from vgd_kernel.services.exact import without_exact
 from vgd_kernel.services.store import Store
 from vgd_kernel.services.telemetry.logs import log_deployment_line

@@ -18,8 +18,8 @@ from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.replicas import Copy, deployment_of
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.model.errors import Problem, VgdError
-from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.store import Store
 
 if TYPE_CHECKING:

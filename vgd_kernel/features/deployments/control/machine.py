@@ -102,8 +102,8 @@ from vgd_kernel.features.deployments.replicas import (
     deployment_of,
     machine_of,
 )
-from vgd_kernel.model.faults import failures, summarize
-from vgd_kernel.model.placement import WhenAlone
+from vgd_kernel.model.distribution.placement import WhenAlone
+from vgd_kernel.model.telemetry.faults import failures, summarize
 from vgd_kernel.services.cluster.card import WorkerCard
 
 LOSSES_ALLOWED = 5

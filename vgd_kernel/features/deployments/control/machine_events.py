@@ -13,8 +13,8 @@ from typing import Any, Literal
 
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.replicas import Part
-from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.placement import WhenAlone
+from vgd_kernel.model.distribution.placement import WhenAlone
+from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import WorkerCard
 
 Cause = Literal["crash", "stuck", "stopped", "unknown"]

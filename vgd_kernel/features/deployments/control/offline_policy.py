@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from vgd_kernel.features.deployments.replicas import Copy
-from vgd_kernel.model.placement import WHEN_ALONE, Placement, WhenAlone
+from vgd_kernel.model.distribution.placement import WHEN_ALONE, Placement, WhenAlone
 from vgd_kernel.services.cluster.card import WorkerCard
 
 

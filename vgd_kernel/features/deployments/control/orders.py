@@ -37,13 +37,13 @@ from vgd_kernel.features.deployments.state_sync import StateWriter, split_state,
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.shipping import ship
-from vgd_kernel.model.context_backend import is_declared
+from vgd_kernel.model.distribution.partitions import Crossing
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.partitions import Crossing
-from vgd_kernel.model.python_environment import BUILDING
+from vgd_kernel.model.python.environment import BUILDING
 from vgd_kernel.model.registry import Registry as NodeTypes
 from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.runtime.context_stores import is_declared
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.secrets.secret_store import require_variables
 from vgd_kernel.services.store import Store

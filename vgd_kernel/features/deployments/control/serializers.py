@@ -13,8 +13,8 @@ from vgd_kernel.features.deployments.group_status import device_state, group_sta
 from vgd_kernel.features.deployments.planner import NAMED_WORKERS
 from vgd_kernel.features.deployments.replicas import Copy, Phase, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.vitals import Vitals
-from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.python_environment import BUILDING
+from vgd_kernel.model.python.environment import BUILDING
+from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import WorkerCard
 
 Json = dict[str, Any]

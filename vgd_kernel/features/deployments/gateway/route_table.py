@@ -9,10 +9,10 @@ from typing import Any
 
 from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.features.agents.offers import address_of_entry
-from vgd_kernel.model.expand import expand
+from vgd_kernel.model.distribution.partitions import cut
+from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.partitions import cut
-from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.registry import canonical_type, has_type
 from vgd_kernel.services.network.claims import Claim
 

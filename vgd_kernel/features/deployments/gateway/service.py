@@ -27,9 +27,9 @@ from vgd_kernel.features.deployments.gateway.route_table import (
     qualified_prefix,
 )
 from vgd_kernel.features.deployments.replicas import Copy, deployment_of
-from vgd_kernel.model.faults import Fault
-from vgd_kernel.model.hosts import is_loopback
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
+from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import HTTP_TUNNEL
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.asgi import Routes

@@ -8,7 +8,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.security.reasons import JOIN
 

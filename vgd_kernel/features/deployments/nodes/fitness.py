@@ -10,10 +10,10 @@ from pydantic import Field
 
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.expressions import Language, compile_expression
 from vgd_kernel.model.fields import NumberText, checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.values.expressions import Language, compile_expression
 
 Measure = Literal["errors", "latency", "cpu", "memory", "cost", "value"]
 

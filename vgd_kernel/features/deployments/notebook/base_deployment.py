@@ -23,11 +23,11 @@ from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Roll
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError
-from vgd_kernel.model.faults import shown
-from vgd_kernel.model.python_environment import build_progress
+from vgd_kernel.model.python.environment import build_progress
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.serialise import from_jsonable, to_jsonable
-from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.model.telemetry.faults import shown
+from vgd_kernel.model.units.times import Duration, to_seconds
+from vgd_kernel.model.values.serialize import from_jsonable, to_jsonable
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.messages import ShownMessages, payload_frame

@@ -18,8 +18,8 @@ from weakref import WeakValueDictionary
 
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, ServerError, VgdError
-from vgd_kernel.model.faults import shown
 from vgd_kernel.model.flow import Change
+from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.notebook.desk import Desk, RemoteRun
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.server import connect, known_server

@@ -10,7 +10,7 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.cli.formatting import figure_texts, percent, promotion_lines
-from vgd_kernel.model.faults import shown
+from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.notebook.cards import CLEAR, COLORS, PENDING, card
 
 if TYPE_CHECKING:

@@ -12,10 +12,10 @@ from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout
-from vgd_kernel.model.context_backend import REPLICATED, is_declared
+from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.graph import refuse
-from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.model.runtime.context_stores import REPLICATED, is_declared
+from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
 from vgd_kernel.notebook.server import connect
@@ -79,8 +79,9 @@ class FlowDeployments(BaseFlow):
             name: The deployment name. Defaults to the flow's name. Deploying under an existing name
                 creates a new revision.
             on: Labels that the worker must have (``{"site": "plant-1"}`` or ``"site=plant-1"``).
-                Tabs, groups and nodes can override them (`vgd_kernel.model.placement`). If this and
-                the next five arguments are omitted, an existing deployment keeps its placement.
+                Tabs, groups and nodes can override them
+                (`vgd_kernel.model.distribution.placement`). If this and the next five arguments are
+                omitted, an existing deployment keeps its placement.
             each: Run one instance on every device that has the labels, including devices that join
                 later. New revisions then default to the rollout ``waves``. Unchanged if omitted.
             resources: The worker resources to reserve (``{"GPU": 1}``).

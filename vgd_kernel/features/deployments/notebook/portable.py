@@ -12,13 +12,13 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.model import FlowDocument, Registry
+from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX, RESERVED
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.function_node import ARGUMENTS, FunctionNode
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.type_names import BUILTIN_PREFIX, RESERVED
-from vgd_kernel.model.wiring import wires_of
 from vgd_kernel.notebook.literals import Literals
 from vgd_kernel.notebook.needed_code import (
     NeededCode,

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from vgd_kernel.features.deployments.nodes.fitness import Fitness, Measure
 from vgd_kernel.features.deployments.questions import SLOW_MS
 from vgd_kernel.features.deployments.rollouts.evidence import Tally
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.expand import expand
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type
 

@@ -39,9 +39,9 @@ from vgd_kernel.features.deployments.rollouts.wave_rollout import WaveRollout, h
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.events import LogLevel
-from vgd_kernel.model.faults import Fault, failures
 from vgd_kernel.model.registry import installed
+from vgd_kernel.model.telemetry.events import LogLevel
+from vgd_kernel.model.telemetry.faults import Fault, failures
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import TaskSet
 

@@ -10,14 +10,14 @@ from dataclasses import dataclass
 
 from vgd_kernel.engine.planning.differences import References, differences
 from vgd_kernel.features.deployments.store.deployments import Revision
-from vgd_kernel.model.checks.cuts import contexts_of
+from vgd_kernel.model.checks.partitions import contexts_of
+from vgd_kernel.model.distribution.partition_map import is_answering, is_node, with_ends_marked
+from vgd_kernel.model.distribution.partitions import Cut, cut
+from vgd_kernel.model.document.expand import LISTENERS, expand
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.expand import LISTENERS, expand
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.homes import is_answering, is_node, with_ends_marked
-from vgd_kernel.model.partitions import Cut, cut
 from vgd_kernel.model.registry import Registry, has_type
-from vgd_kernel.model.wiring import wires_of
 
 _NO_SOURCES = LISTENERS | {"comment", "link in", "tool"}
 """Nodes without an input whose messages come from inside the flow, if they have any."""

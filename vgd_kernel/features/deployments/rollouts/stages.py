@@ -19,11 +19,11 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.revisions.difference import differences
-from vgd_kernel.model.secretless import secrets_of
+from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import marked
 

@@ -29,9 +29,9 @@ from vgd_kernel.features.deployments.rollouts.readings import PAST_S
 from vgd_kernel.features.deployments.rollouts.state import START_LIMIT_S, RolloutState
 from vgd_kernel.features.deployments.rollouts.waves import DeviceHealth, Waves
 from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.model.distribution.partitions import Cut, cut
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.partitions import Cut, cut
 
 BROKEN_RATE = 0.5
 """A single device fails when its errors per message rise by this much."""

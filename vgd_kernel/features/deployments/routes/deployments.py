@@ -21,10 +21,10 @@ from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.checks.validation import refuse
+from vgd_kernel.model.distribution.partition_map import MAIN
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.graph import refuse
-from vgd_kernel.model.homes import MAIN
-from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.confinement.grants import Grants
 
 

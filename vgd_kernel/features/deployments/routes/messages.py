@@ -9,8 +9,8 @@ from vgd_server.access import allowed
 from vgd_server.base import MAX_WAIT_S, Body, VGDHandler, wants_marked_numbers
 
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.model.preview import with_null_cells
-from vgd_kernel.model.serialise import with_null_numbers
+from vgd_kernel.model.values.preview import with_null_cells
+from vgd_kernel.model.values.serialize import with_null_numbers
 from vgd_kernel.services.exact import without_exact
 
 

@@ -25,8 +25,8 @@ from vgd_kernel.app import Platform
 from vgd_kernel.features.audit.extension import note
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.preview import with_null_cells
-from vgd_kernel.model.serialise import with_null_numbers
+from vgd_kernel.model.values.preview import with_null_cells
+from vgd_kernel.model.values.serialize import with_null_numbers
 from vgd_kernel.services.inspection import describe, read_only_questions
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from urllib.parse import SplitResult, unquote, urlsplit
 
 from vgd_kernel.features.deployments.uplink.carrier import JOIN, Streams, upgrade
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.mesh_config import join_address
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
 

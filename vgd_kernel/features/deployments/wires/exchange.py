@@ -35,10 +35,10 @@ from vgd_kernel.features.deployments.wires.sockets import (
     listen_for_relay,
 )
 from vgd_kernel.features.deployments.wires.wire import Pack, Wire
+from vgd_kernel.model.document.queue_limits import QueuePolicy
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.limits import QueuePolicy
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.network import HttpRequest, HttpResponse, StreamedBody
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse, StreamedBody
 from vgd_kernel.services.parcels import Packer, Parcel, Unpacker, join
 from vgd_kernel.services.tables.arrow import knows_arrow
 

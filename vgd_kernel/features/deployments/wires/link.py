@@ -18,7 +18,7 @@ from vgd_kernel.features.deployments.uplink.pace import METERED
 from vgd_kernel.features.deployments.wires.frames import Answer, Welcome, read_by_sender
 from vgd_kernel.features.deployments.wires.outlet_events import Connected, Disconnected
 from vgd_kernel.features.deployments.wires.sockets import LoopSocket, dial, redial, watch
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.addresses import host_of
 
 if TYPE_CHECKING:

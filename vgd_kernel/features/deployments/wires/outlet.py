@@ -56,7 +56,7 @@ from vgd_kernel.features.deployments.wires.outlet_events import (
     Sync,
     Synced,
 )
-from vgd_kernel.model.limits import QueuePolicy
+from vgd_kernel.model.document.queue_limits import QueuePolicy
 from vgd_kernel.services.parcels import Parcel
 
 READ_AHEAD = 4

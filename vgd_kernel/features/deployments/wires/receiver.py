@@ -20,7 +20,7 @@ from vgd_kernel.features.deployments.wires.inlet import (
     Take,
 )
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.network import Body, HttpRequest, HttpResponse, StreamedBody
+from vgd_kernel.model.net.http import Body, HttpRequest, HttpResponse, StreamedBody
 from vgd_kernel.services.parcels import Unpacker
 from vgd_kernel.services.tables.arrow import knows_arrow
 

@@ -41,14 +41,14 @@ from vgd_kernel.features.deployments.wires.receiver import Delivery, Receiver
 from vgd_kernel.features.deployments.wires.shift import RECALLED, Shift
 from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send
+from vgd_kernel.model.distribution.partitions import Crossing
+from vgd_kernel.model.distribution.wires import OnError, PoisonError, Wires
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.libraries import install_command
 from vgd_kernel.model.message import SENDER, Message, clone
-from vgd_kernel.model.mqtt import MqttConnector
-from vgd_kernel.model.partitions import Crossing
-from vgd_kernel.model.trace_context import TRACE_KEY
-from vgd_kernel.model.wires import OnError, PoisonError, Wires
+from vgd_kernel.model.net.mqtt import MqttConnector
+from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.model.telemetry.tracing import TRACE_KEY
 from vgd_kernel.services.parcels import Incomplete
 
 SHORT_QUEUE = 2000
@@ -84,7 +84,7 @@ class _Destination:
 
 
 class RunWires:
-    """The wires of one run; implements `vgd_kernel.model.wires.Wires`."""
+    """The wires of one run; implements `vgd_kernel.model.distribution.wires.Wires`."""
 
     def __init__(self, exchange: Exchange, deployment: str, *, epoch: int, copy: int = 0) -> None:
         """Create the object without any wires.

@@ -20,7 +20,7 @@ from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import ExpressionError, MessageError
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.paths import getter
+from vgd_kernel.model.values.paths import getter
 
 Call = Callable[[], None]
 

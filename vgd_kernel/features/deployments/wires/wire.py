@@ -11,7 +11,7 @@ from vgd_kernel.features.deployments.wires.link import Peer, PeerLink
 from vgd_kernel.features.deployments.wires.outlet_events import Loss
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.paths import getter
+from vgd_kernel.model.values.paths import getter
 from vgd_kernel.services.parcels import Parcel
 
 TO_ALL = "*"

@@ -9,7 +9,13 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND
-from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged, to_records
+from vgd_kernel.model.telemetry.events import (
+    DebugMessage,
+    Event,
+    LogRecord,
+    StatusChanged,
+    to_records,
+)
 from vgd_kernel.services.exact import exact_parts, without_exact
 
 BUFFERED_RECORDS = 2000

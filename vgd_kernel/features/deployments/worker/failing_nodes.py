@@ -13,9 +13,9 @@ from dataclasses import dataclass
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.errors import error_text
-from vgd_kernel.model.faults import Fault
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.telemetry.faults import Fault
 
 MIN_MESSAGES = 5
 

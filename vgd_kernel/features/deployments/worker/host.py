@@ -28,16 +28,16 @@ from vgd_kernel.features.deployments.worker.hosted import HostedFlow
 from vgd_kernel.features.deployments.worker.hosted_http import WorkerHttp
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.model.confinement import TRUSTED, Policy
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.network import HttpServer
-from vgd_kernel.model.python_environment import PythonEnvironments
+from vgd_kernel.model.net.http import HttpServer
+from vgd_kernel.model.python.environment import PythonEnvironments
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.secrecy import conceal
-from vgd_kernel.model.wiring import STRUCTURAL_TYPES
+from vgd_kernel.model.security.confinement import TRUSTED, Policy
+from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 

@@ -20,12 +20,12 @@ from vgd_kernel.features.deployments.worker.failing_nodes import FailingNodes
 from vgd_kernel.features.deployments.worker.hosted_wires import HostedWires
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.saved_flow import SavedFlow
+from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
-from vgd_kernel.model.events import LogRecord
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.graph import refuse
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.inspection import Inspection
 

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import AsgiApp, HttpRoute, MessageSocket
+from vgd_kernel.model.net.http import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.cluster.addresses import overlap
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.http_server import (

@@ -25,7 +25,7 @@ from vgd_kernel.features.deployments.uplink.carrier import UPLINK, Streams
 from vgd_kernel.features.deployments.uplink.dialer import dial_any, is_url, preferred
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
 from vgd_kernel.features.deployments.uplink.pace import METERED, PACES, STANDARD
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.mesh_config import split_address
 from vgd_kernel.services.security.reasons import tls_reason
 from vgd_kernel.system.http import LOOPBACK

@@ -21,11 +21,11 @@ from vgd_kernel.features.documents.nodes._library import workplace
 from vgd_kernel.features.documents.nodes._specs import COLOR, unread_status
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, clone, text_field
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.folders import Input, absolute_file, inputs_named
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.guard import Reach, guard_of, hosts_named
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.runtime.folders import Input, absolute_file, inputs_named
+from vgd_kernel.model.security.guard import Reach, guard_of, hosts_named
+from vgd_kernel.model.values.well_formed import well_formed
 
 MAX_LOGGED = 20
 """The limit of skipped files that are logged per folder; the message lists all."""

@@ -30,10 +30,10 @@ from vgd_kernel.model import (
     text_field,
 )
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.folders import folder_of
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
+from vgd_kernel.model.runtime.folders import folder_of
+from vgd_kernel.model.security.guard import Reach
 
 MAX_PASSAGES = 1000
 BATCH = 8

@@ -25,10 +25,10 @@ from vgd_kernel.features.documents.nodes._specs import (
     unread_status,
 )
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
-from vgd_kernel.model.folders import Input, absolute_file, inputs_named
 from vgd_kernel.model.form import Browse
-from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.node import FindService
+from vgd_kernel.model.runtime.folders import Input, absolute_file, inputs_named
+from vgd_kernel.model.security.guard import guard_of
 
 COUNTS = ("added", "updated", "unchanged", "removed", "embedded")
 MAX_OPEN = 64

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import httpx
 
-from vgd_kernel.model.guard import NO_GUARD, Guard
+from vgd_kernel.model.security.guard import NO_GUARD, Guard
 from vgd_kernel.system.http import limited
 
 TIMEOUT_S = 60.0

@@ -26,7 +26,7 @@ from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.documents.vectors.cores import one_core
 from vgd_kernel.features.documents.vectors.model_files import ModelFiles, model_files
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.values.well_formed import well_formed
 
 MAX_TOKENS = 512
 """BERT's maximum sequence length; the rest of a text is ignored."""

@@ -25,10 +25,10 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.js.values import to_json_text, truthy
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.typed import compile_input
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.model.values.typed_inputs import compile_input
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._opened import Opened
 

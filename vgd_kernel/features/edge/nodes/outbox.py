@@ -13,17 +13,17 @@ from pydantic import Field
 
 from vgd_kernel.features.edge.model import EdgeFiles, Queue, Stored
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Timer, text_field
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.distribution.partitions import WIRE_OUT
+from vgd_kernel.model.distribution.wires import Wires
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.guard import Reach
-from vgd_kernel.model.holding import Release
 from vgd_kernel.model.js.values import truthy
-from vgd_kernel.model.partitions import WIRE_OUT
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.receipts import Receipt, Route, route_behind
-from vgd_kernel.model.type_names import builtin_type
-from vgd_kernel.model.wires import Wires
+from vgd_kernel.model.runtime.buffering import Release
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.runtime.receipts import Receipt, Route, route_behind
+from vgd_kernel.model.security.guard import Reach
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._opened import Opened
 from vgd_kernel.system.retry import backoff_s

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from vgd_kernel.model.history import read_limits
+from vgd_kernel.model.document.history_limits import read_limits
 from vgd_kernel.notebook.base_flow import BaseFlow
 
 

@@ -9,9 +9,9 @@ from pathlib import Path
 from vgd_kernel.cli.administration import add_hub, client_of
 from vgd_kernel.cli.remote import print_rows, save
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.audit.periods import bounds
 from vgd_kernel.features.hub.cli.hub_folder import local_hub
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.periods import bounds
 
 NAME = "usage"
 HELP = "show current and past usage by space and flow: workers, memory, CPU, jobs, disk"

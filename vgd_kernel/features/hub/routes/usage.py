@@ -11,9 +11,9 @@ from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
 from vgd_kernel.features.audit.extension import note_change
+from vgd_kernel.features.audit.periods import bounds
 from vgd_kernel.features.hub.usage.limits import Limits, limit_change, table_json
 from vgd_kernel.features.hub.usage.service import Usage
-from vgd_kernel.model.periods import bounds
 
 
 class LimitFields(Body):

@@ -16,7 +16,7 @@ from typing import Annotated, Any
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError
 
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.sizes import read_size, size_text
+from vgd_kernel.model.units.sizes import read_size, size_text
 from vgd_kernel.system.files import locked, write_private
 
 FILE = "limits.json"

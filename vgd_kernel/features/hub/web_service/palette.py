@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from vgd_kernel.features.community.settings import PaletteSettings
 from vgd_kernel.features.hub.settings import HubSettings
-from vgd_kernel.model.confinement import listed
+from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.settings import Settings
 
 

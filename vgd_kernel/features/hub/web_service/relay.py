@@ -35,8 +35,8 @@ from vgd_kernel.features.hub.spaces.variables import relays_vault, vault_files, 
 from vgd_kernel.features.hub.web_service.owners import RUNS, HubUser, Owners
 from vgd_kernel.features.jobs.mail import MAX_BYTES, Mail, MailBody, Rejection, send_by_smtp
 from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.model.confinement import listed
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.vault_api import VaultApi
 from vgd_kernel.services.states.origin import name_of_state

@@ -35,13 +35,13 @@ from vgd_kernel.features.jobs.running.folder import RETRIED
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import add_result, read_results
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.code_paths import with_import_advice
-from vgd_kernel.model.confinement import Policy
-from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
-from vgd_kernel.model.guests import EndsWhenIdle
-from vgd_kernel.model.python_environment import PythonEnvironments
-from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.wiring import wires_of
+from vgd_kernel.model.catalog.community import EndsWhenIdle
+from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.python.code_analysis import with_import_advice
+from vgd_kernel.model.python.environment import PythonEnvironments
+from vgd_kernel.model.security.confinement import Policy
+from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.run_record import HISTORY

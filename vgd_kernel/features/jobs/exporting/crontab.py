@@ -10,7 +10,16 @@ from collections.abc import Collection
 from itertools import groupby
 
 from vgd_kernel.features.jobs.exporting.workflow import ExportError
-from vgd_kernel.model.cron import DAY, HOUR, MINUTE, MONTH, WEEKDAY, CronField, Days, read_cron
+from vgd_kernel.model.units.cron import (
+    DAY,
+    HOUR,
+    MINUTE,
+    MONTH,
+    WEEKDAY,
+    CronField,
+    Days,
+    read_cron,
+)
 
 
 def portable_cron(text: str, *, node_red: bool = False) -> str:

@@ -9,7 +9,7 @@ from typing import Any
 
 from vgd_kernel.features.jobs.exporting.workflow import ExportError
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.wiring import is_structural, links_of, wires_of
+from vgd_kernel.model.document.wiring import is_structural, links_of, wires_of
 
 Node = Mapping[str, Any]
 

@@ -27,11 +27,11 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
 )
 from vgd_kernel.features.jobs.running.parameters import in_types
 from vgd_kernel.model import FlowDocument
+from vgd_kernel.model.document.expand import environment_pairs
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.expand import environment_pairs
 from vgd_kernel.model.js.values import to_text
-from vgd_kernel.model.paths import parse_message_path
-from vgd_kernel.model.typed import constant_input, parse_json
+from vgd_kernel.model.values.paths import parse_message_path
+from vgd_kernel.model.values.typed_inputs import constant_input, parse_json
 from vgd_kernel.nodes.common.inject import Inject
 
 Config = TypeVar("Config", bound=BaseModel)

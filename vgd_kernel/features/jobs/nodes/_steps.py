@@ -18,9 +18,9 @@ from vgd_kernel.model.errors import ExpressionError, PlatformError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, StepMemory
-from vgd_kernel.model.typed import compile_input, parse_json
+from vgd_kernel.model.values.typed_inputs import compile_input, parse_json
 
 Perform = Callable[[Message, dict[str, Any]], Awaitable[NotebookResult]]
 """Runs a step, given the message and the values that are available by name."""

@@ -15,7 +15,7 @@ from vgd_kernel.model.fields import Text
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.node import TOLERANT
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.values.serialize import to_jsonable
 
 TABLE_ROWS = 20
 """Rows that a table has when it is written as text."""

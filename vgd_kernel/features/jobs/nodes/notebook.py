@@ -13,9 +13,9 @@ from vgd_kernel.features.jobs.nodes._steps import PARAMETERS_FORM, Values, compi
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.guard import Reach, guard_of
+from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
+from vgd_kernel.model.security.guard import Reach, guard_of
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner
 
 

@@ -12,13 +12,13 @@ from pydantic import AfterValidator, Field, ValidationInfo, model_validator
 from vgd_kernel.features.jobs.mailer import Mailer
 from vgd_kernel.features.jobs.nodes._text import Template, as_text, is_strict, renderer
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, code_field, text_field
-from vgd_kernel.model.confinement import SandboxError, how_to_grant
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError, PeerError, VgdError
 from vgd_kernel.model.fields import Text, has_environment
-from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.guard import Reach, guard_of
+from vgd_kernel.model.runtime.folders import Input, inputs_named
+from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.security.guard import Reach, guard_of
 
 if TYPE_CHECKING:
     from vgd_kernel.features.jobs.mail import Mail, Rejection

@@ -17,7 +17,7 @@ from vgd_kernel.features.jobs.notebook.job_runs import (
     table,
 )
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.times import Duration, to_seconds
+from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook.cards import STATE, card
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.client import Client

@@ -11,10 +11,10 @@ from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.generated_files import GeneratedFiles, scheduled_file
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
+from vgd_kernel.model.convert.from_notebook import flow_of
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.from_notebook import flow_of
-from vgd_kernel.model.secretless import secrets_of
+from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.server import connect, known_server

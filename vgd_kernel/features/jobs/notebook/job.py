@@ -14,7 +14,7 @@ from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob, show_warnings
 from vgd_kernel.model.builder.names import did_you_mean, nearest
 from vgd_kernel.model.errors import FlowError, ServerError
-from vgd_kernel.model.times import to_number
+from vgd_kernel.model.units.times import to_number
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.local_zone import moment_in
 from vgd_kernel.services.request_values import request_value

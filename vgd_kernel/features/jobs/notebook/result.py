@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE, add_result
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.values.serialize import to_jsonable
 
 
 def result(name: str, value: Any) -> None:

@@ -9,7 +9,7 @@ from vgd_server.access import allowed
 from vgd_server.base import MAX_WAIT_S, Body, BodyError, VGDHandler
 
 from vgd_kernel.features.jobs.service import Schedule
-from vgd_kernel.model.trace_context import TraceContext
+from vgd_kernel.model.telemetry.tracing import TraceContext
 
 MAX_DAYS = 370
 """Maximum timestamps in one request: a little more than a year of days."""

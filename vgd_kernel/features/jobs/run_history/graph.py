@@ -10,14 +10,14 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.expand import SUBFLOW_PREFIX, expand
 from vgd_kernel.model.node import BUILTIN_MODULES, Node, config_references
 from vgd_kernel.model.pins import without_pin
-from vgd_kernel.model.python_environment import declarations, python_sources
+from vgd_kernel.model.python.environment import declarations, python_sources
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.secretless import without_secrets
-from vgd_kernel.model.wiring import wires_of
+from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.system.live_files import is_side_file, write_ahead_log
 
 _COSMETIC = frozenset({"x", "y", "w", "h", "g", "l", "z", "wires", "name", "info", "icon"})

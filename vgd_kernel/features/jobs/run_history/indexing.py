@@ -29,11 +29,11 @@ from vgd_kernel.engine.node_recorder import (
 )
 from vgd_kernel.features.jobs.run_history.graph import Graph
 from vgd_kernel.features.jobs.run_history.values import digest_of, encode, pack
-from vgd_kernel.model.deferred import Deferred
 from vgd_kernel.model.errors import BadRows
-from vgd_kernel.model.events import StatusChanged, shown_status
-from vgd_kernel.model.secrecy import redact
-from vgd_kernel.model.serialise import to_jsonable, to_line
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.telemetry.events import StatusChanged, shown_status
+from vgd_kernel.model.values.deferred import Deferred
+from vgd_kernel.model.values.serialize import to_jsonable, to_line
 
 Json = dict[str, Any]
 

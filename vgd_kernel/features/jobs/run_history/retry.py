@@ -21,11 +21,11 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole, why_not_whole
-from vgd_kernel.model.deferred import NOT_STORED
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import SENDER, clone
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.values.deferred import NOT_STORED
 
 Json = dict[str, Any]
 

@@ -12,8 +12,8 @@ from vgd_kernel.engine.debugging.recording import Delivery, Recording
 from vgd_kernel.engine.node_recorder import MAX_MESSAGES
 from vgd_kernel.features.jobs.run_history.indexing import FORMAT
 from vgd_kernel.features.jobs.run_history.values import HistoryError, unpack
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import UnknownNodeError
-from vgd_kernel.model.expand import expand
 from vgd_kernel.model.message import SENDER, Message, as_given
 from vgd_kernel.services.inspection.node_data import (
     NodeData,

@@ -10,13 +10,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.engine.node_recorder import shortened
-from vgd_kernel.model.deferred import NOT_STORED, is_deferred
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.pins import is_per_call
-from vgd_kernel.model.secrecy import REDACTED, redact
-from vgd_kernel.model.serialise import MAX_DEPTH, from_jsonable, to_jsonable
-from vgd_kernel.model.trace_context import TRACE_KEY
+from vgd_kernel.model.security.redaction import REDACTED, redact
+from vgd_kernel.model.telemetry.tracing import TRACE_KEY
+from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred
+from vgd_kernel.model.values.serialize import MAX_DEPTH, from_jsonable, to_jsonable
 from vgd_kernel.services import lossless
 from vgd_kernel.services.exact import MARK
 

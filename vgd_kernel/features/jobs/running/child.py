@@ -15,7 +15,7 @@ from typing import Any, NoReturn
 
 from vgd_kernel.features.jobs.running import written
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.secrecy import redact
+from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.services.discretion import print_no_secrets
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.system.process import BROKEN_PIPE, descendants, end_children, kill_all, runs

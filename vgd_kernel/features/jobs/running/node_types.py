@@ -7,9 +7,9 @@ from pathlib import Path
 
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
 from vgd_kernel.features.jobs.running.targets import kind_of
+from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.type_names import BUILTIN_PREFIX
 
 
 def text_for_worker(target: Path, give: Callable[[list[Entry]], list[Entry]] = list) -> bytes:

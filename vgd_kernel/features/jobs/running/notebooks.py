@@ -26,7 +26,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
 )
 from vgd_kernel.features.jobs.running.parameters import in_types
 from vgd_kernel.features.jobs.running.results import add_result
-from vgd_kernel.model.guard import NO_GUARD, Guard
+from vgd_kernel.model.security.guard import NO_GUARD, Guard
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE, NotebookResult
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
 

@@ -31,14 +31,14 @@ from vgd_kernel.features.jobs.running.process import RunProcessPool, carry_out
 from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.targets import FLOW, kind_of, typed_values
 from vgd_kernel.features.jobs.settings import KERNEL_START_S
+from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, expand
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.expand import STATUS_TYPE, SUBFLOW_PREFIX, expand
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.placement import Placement
-from vgd_kernel.model.python_environment import Entries, declarations
+from vgd_kernel.model.python.environment import Entries, declarations
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, RESUMED_SINCE
-from vgd_kernel.model.trace_context import TRACE_VARIABLE
+from vgd_kernel.model.telemetry.tracing import TRACE_VARIABLE
 from vgd_kernel.services.run_record import HISTORY, read_record, write_record
 
 NOTEBOOK_COMMAND = (

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.store.runs import insert_run
-from vgd_kernel.model.mqtt import MqttMessage
+from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.system.sqlite import Database
 
 Marks = Mapping[str, tuple[int, int]]

@@ -71,7 +71,7 @@ async def _operate(arguments: argparse.Namespace, template: dict[str, Any]) -> N
     from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
     from vgd_kernel.features.kubernetes.operator.platform import Platform
     from vgd_kernel.features.kubernetes.operator.reconciler import World
-    from vgd_kernel.model.confinement import listed
+    from vgd_kernel.model.security.confinement import listed
     from vgd_kernel.settings import process_environment, whole_environment
 
     url, token = (whole_environment().get(key) for key in ("VGD_SERVER_URL", "VGD_SERVER_TOKEN"))

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from vgd_kernel.features.deployments.gateway.route_table import serves_http
+from vgd_kernel.model.distribution.partition_map import MAIN
+from vgd_kernel.model.distribution.partitions import cut
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.homes import MAIN
-from vgd_kernel.model.partitions import cut
-from vgd_kernel.model.placement import Placement
 from vgd_kernel.model.registry import has_type, installed
 
 _READERS = (

@@ -34,9 +34,9 @@ from vgd_kernel.features.kubernetes.operator.status import (
     status_after_failure,
     status_of,
 )
+from vgd_kernel.model.distribution.partition_map import MAIN
+from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError, ServerError
-from vgd_kernel.model.homes import MAIN
-from vgd_kernel.model.placement import Placement
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 from vgd_kernel.system.retry import backoff_s
 

@@ -14,8 +14,8 @@ from vgd_kernel.features.deployments.planner import missing_modules
 from vgd_kernel.features.kubernetes.api import Json
 from vgd_kernel.features.kubernetes.operator.manifests import FLOW_LABEL, claim_in, reference_to
 from vgd_kernel.features.kubernetes.operator.needs import Needs
-from vgd_kernel.model.faults import shown
-from vgd_kernel.model.homes import MAIN
+from vgd_kernel.model.distribution.partition_map import MAIN
+from vgd_kernel.model.telemetry.faults import shown
 
 MESSAGE_LENGTH = 1000
 """An event may have 1,024 characters."""

@@ -18,7 +18,7 @@ from typing import Any
 from vgd_kernel.features.deployments.planner import REPLICA_LABEL
 from vgd_kernel.features.kubernetes.operator.manifests import ordinal_of
 from vgd_kernel.features.kubernetes.operator.scaling import Reading
-from vgd_kernel.model.homes import MAIN
+from vgd_kernel.model.distribution.partition_map import MAIN
 
 Json = Mapping[str, Any]
 

@@ -11,7 +11,7 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.fields import number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.mqtt import MqttMessage
+from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.nodes.network._mqtt_values import read_payload, to_payload
 
 COLOR = "#C9B8F0"

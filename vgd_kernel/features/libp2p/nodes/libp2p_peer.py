@@ -10,10 +10,10 @@ from pydantic import Field
 from vgd_kernel.features.libp2p.model import Libp2p, PeerOptions
 from vgd_kernel.features.libp2p.nodes._libp2p import COLOR
 from vgd_kernel.model import Context, NodeSpec, text_field
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.security.credentials import NodeWithCredentials
 
 _ROLES = {"server": "Server (query and respond)", "client": "Client (query only)", "off": "Off"}
 

@@ -13,9 +13,9 @@ from urllib.parse import urlsplit
 
 from vgd_kernel.features.monitoring.influx import Influx, InfluxError, check
 from vgd_kernel.model import Context, Message
-from vgd_kernel.model.circuits import Circuits
 from vgd_kernel.model.errors import FlowError, MessageError, RequestError
-from vgd_kernel.model.network import HttpAnswer, HttpCall, http_session
+from vgd_kernel.model.net.http import HttpAnswer, HttpCall, http_session
+from vgd_kernel.model.runtime.circuits import Circuits
 from vgd_kernel.nodes.network._tls import Material, Tls, client_tls
 
 COLOR = "#B9C4F2"

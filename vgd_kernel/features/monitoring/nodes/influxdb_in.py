@@ -25,7 +25,7 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.values import to_json_text, to_text, truthy
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.values.well_formed import well_formed
 
 
 class InfluxdbIn(Node):

@@ -15,7 +15,7 @@ from typing import Any
 
 from vgd_kernel.features.monitoring.series.levels import ALL_FLOWS, FLOW_SERIES, flow_levels
 from vgd_kernel.features.monitoring.series.store import SeriesStore
-from vgd_kernel.model.faults import shown
+from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 Json = dict[str, Any]

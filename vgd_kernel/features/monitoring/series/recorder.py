@@ -19,8 +19,8 @@ from vgd_kernel.features.monitoring.series.levels import levels_of
 from vgd_kernel.features.monitoring.series.store import DAY_S, Retention, SeriesStore
 from vgd_kernel.features.monitoring.settings import SeriesSettings
 from vgd_kernel.model.errors import PlatformError, RequestError
-from vgd_kernel.model.network import HttpSession
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.net.http import HttpSession
+from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.network.http_client import AiohttpSession
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 from vgd_kernel.system.tasks import TaskSet

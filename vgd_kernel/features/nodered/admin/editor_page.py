@@ -16,7 +16,7 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer, tagged
 from vgd_kernel.features.nodered.admin.table import AdminRoute
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError
-from vgd_kernel.model.network import MessageSocket
+from vgd_kernel.model.net.http import MessageSocket
 from vgd_kernel.services.network.answers import Answer
 from vgd_kernel.settings import Settings
 

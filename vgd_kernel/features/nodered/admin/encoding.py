@@ -21,8 +21,8 @@ from vgd_kernel.model.js.values import (
     whole,
 )
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.network import HttpResponse
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.net.http import HttpResponse
+from vgd_kernel.model.values.serialize import to_jsonable
 
 LENGTH = 1000
 """Characters of a text and items of an array; Node-RED's ``debugMaxLength`` is the same."""

@@ -15,7 +15,7 @@ from vgd_kernel.features.nodered.admin.request import LIMIT_BYTES, AdminRequest,
 from vgd_kernel.features.nodered.admin.table import METRICS, ROUTES, WELCOME, AdminRoute
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.network import MessageSocket
+from vgd_kernel.model.net.http import MessageSocket
 from vgd_kernel.services.network.answers import Answer, Receive
 from vgd_kernel.services.network.asgi import Serve
 from vgd_kernel.services.network.cors import CorsSettings, with_headers

@@ -13,10 +13,10 @@ from dataclasses import dataclass
 from importlib.metadata import entry_points
 from typing import Any
 
-from vgd_kernel.model.guests import Guest
+from vgd_kernel.model.catalog.community import Guest
+from vgd_kernel.model.catalog.type_names import BUILTIN_PACKAGE, builtin_type
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import GROUP, Registry
-from vgd_kernel.model.type_names import BUILTIN_PACKAGE, builtin_type
 
 CORE = "node-red"
 

@@ -11,7 +11,7 @@ from vgd_kernel.features.nodered.admin.access import Access, UnauthorizedError
 from vgd_kernel.features.nodered.admin.mount import token_of
 from vgd_kernel.features.nodered.admin.request import AdminRequest
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.config import StaticFolder
 from vgd_kernel.services.network.layers import Layer

@@ -11,7 +11,7 @@ from typing import Any
 
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.well_formed import well_formed
+from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.network.answers import Answer
 from vgd_kernel.services.network.query import parse_query

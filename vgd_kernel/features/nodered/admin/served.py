@@ -20,7 +20,7 @@ from vgd_kernel.features.nodered.admin.table import METRICS, ROUTES
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles
 from vgd_kernel.features.nodered.settings import LoginFunctions, ServeSettings
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.hosts import is_loopback
+from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.front import Front

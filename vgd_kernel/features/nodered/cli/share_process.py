@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 def _equip(setup: Mapping[str, Any]) -> tuple[Registry, RunOptions]:
     from vgd_kernel.engine import RunOptions
     from vgd_kernel.equipment import make_services
-    from vgd_kernel.model.confinement import Policy
-    from vgd_kernel.model.module_rules import ModuleRules
     from vgd_kernel.model.registry import installed
+    from vgd_kernel.model.security.confinement import Policy
+    from vgd_kernel.model.security.module_rules import ModuleRules
     from vgd_kernel.model.services import FlowLimits
     from vgd_kernel.settings import Settings, process_environment
 

@@ -19,11 +19,11 @@ from vgd_kernel.features.nodered.editor.viewer import REFS_PER_PROCESS, Viewer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.runtime import DeployKind
 from vgd_kernel.features.tables.inspection.previews import TablePreviews
-from vgd_kernel.model.confinement import Policy
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.folders import FlowFolder, folder_of
 from vgd_kernel.model.palette import palette
+from vgd_kernel.model.runtime.folders import FlowFolder, folder_of
+from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.access import Access, Subject
 from vgd_kernel.services.confinement.grants import SandboxChoice
 from vgd_kernel.services.inspection import Questions, choice_questions

@@ -15,7 +15,7 @@ from vgd_kernel.features.nodered.runtime import Runtime
 from vgd_kernel.features.nodered.runtime.entries import accepted
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.secretless import secrets_of
+from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.secrets.intake import marked
 
 

@@ -8,8 +8,8 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.features.tables.inspection.upstream import LastMessages
-from vgd_kernel.model.faults import failures
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.telemetry.faults import failures
 from vgd_kernel.services.inspection import Inspection
 
 REFS_PER_PROCESS = 10**12

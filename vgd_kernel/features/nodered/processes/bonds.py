@@ -11,9 +11,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
-from vgd_kernel.model.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.homes import is_node
-from vgd_kernel.model.reach import (
+from vgd_kernel.model.catalog.type_names import FLOW_WIDE
+from vgd_kernel.model.distribution.partition_map import is_node
+from vgd_kernel.model.distribution.shared_state import (
     Entry,
     calls_by_name,
     is_copied,
@@ -21,8 +21,8 @@ from vgd_kernel.model.reach import (
     main_process_reason,
     texts_in,
 )
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.type_names import FLOW_WIDE
 
 LOOSE = ""
 """Stands for a tab with all that is on none and that no tab needs; it never moves."""

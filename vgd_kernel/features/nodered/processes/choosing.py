@@ -6,7 +6,7 @@ import logging
 from collections.abc import Mapping
 from typing import Literal
 
-from vgd_kernel.model.context_backend import ContextBackend
+from vgd_kernel.model.runtime.context_stores import ContextBackend
 from vgd_kernel.system.host import CAN_PASS_SOCKETS, usable_cores
 
 logger = logging.getLogger(__name__)

@@ -13,8 +13,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from vgd_kernel.features.nodered.processes.bonds import LOOSE, Bond, Bonds
+from vgd_kernel.model.distribution.shared_state import is_copied
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.reach import is_copied
 from vgd_kernel.model.registry import has_type
 
 MAIN = 0

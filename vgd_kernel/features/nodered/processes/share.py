@@ -19,11 +19,11 @@ from vgd_kernel.features.nodered.admin.encoding import encode
 from vgd_kernel.features.nodered.processes.link import Link
 from vgd_kernel.features.nodered.processes.values import Changes, Value, park
 from vgd_kernel.features.nodered.processes.web import ChildServer
-from vgd_kernel.model.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.services.contexts.keeping import IDLE_SHARE
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.readings import read_process

@@ -23,14 +23,14 @@ from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.features.nodered.processes.child import Child
 from vgd_kernel.features.nodered.processes.planner import MAIN, ProcessPlan, plan_processes
 from vgd_kernel.features.nodered.processes.values import Value, owners_of, park, put, take
+from vgd_kernel.model.catalog.community import NodeRedDemand
+from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, Problem
-from vgd_kernel.model.events import Event, StatusChanged
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.graph import refuse
-from vgd_kernel.model.guests import NodeRedDemand
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.network import HttpServer
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.telemetry.events import Event, StatusChanged
 
 logger = logging.getLogger(__name__)
 

@@ -16,9 +16,9 @@ from vgd_kernel.engine import Run
 from vgd_kernel.engine.state.change_tracker import STATES, Key
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.snapshot import HELD
-from vgd_kernel.model.expand import Expanded
+from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.serialise import to_jsonable
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.contexts.encoding import decode, encode
 
 logger = logging.getLogger(__name__)

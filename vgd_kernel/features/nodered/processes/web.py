@@ -16,7 +16,7 @@ from typing import Any
 
 from vgd_kernel.features.nodered.processes.link import Link
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.network import AsgiApp, HttpRoute, MessageSocket
+from vgd_kernel.model.net.http import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.network.answers import Receive, Send, send_answer
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.config import NetworkSettings
@@ -144,7 +144,7 @@ class ChildRoutes:
 
 
 class ChildServer:
-    """Implements `model.network.HttpServer` in a child process, with the main process's address."""
+    """Implements `model.net.http.HttpServer` in a child process, with the main process's address."""
 
     def __init__(
         self, link: Link, settings: NetworkSettings, port: int, root: str, scheme: str

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.events import Event, LogRecord, StatusChanged
+from vgd_kernel.model.telemetry.events import Event, LogRecord, StatusChanged
 from vgd_kernel.services.telemetry.logs import LEVELS, about
 
 if TYPE_CHECKING:

@@ -7,11 +7,11 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import unquote
 
+from vgd_kernel.model.catalog.community import Guest
+from vgd_kernel.model.catalog.type_names import NODE_RED_CORE, RESERVED
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.guests import Guest
-from vgd_kernel.model.literal_secrets import is_literal, references_in
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.type_names import NODE_RED_CORE, RESERVED
+from vgd_kernel.model.security.literal_secrets import is_literal, references_in
 
 _NODE_REDS = NODE_RED_CORE | (RESERVED - {"job", "notebook", "python", "wire out"})
 _LOGIN = re.compile(r"(https?://)([^/?#:{\s]+):([^/?#{\s]+)@(.+)", re.IGNORECASE)

@@ -27,7 +27,7 @@ from vgd_kernel.features.nodered.settings_js.translation import (
     cors_table,
 )
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.network import AsgiApp
+from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send, send_answer
 from vgd_kernel.services.network.basic_auth import Password
 from vgd_kernel.services.network.config import StaticFolder

@@ -20,8 +20,8 @@ from vgd_kernel.features.nodered.settings_js.reading import (
     has_code,
 )
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.hosts import is_loopback
-from vgd_kernel.model.module_rules import ModuleRules
+from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.model.security.module_rules import ModuleRules
 from vgd_kernel.services.network.basic_auth import BasicAuth
 from vgd_kernel.services.network.layers import as_prefix
 from vgd_kernel.settings import Settings, change_environment

@@ -15,13 +15,13 @@ from vgd_kernel.features.serving.errors import DataError
 from vgd_kernel.features.serving.model import Predicting, Prediction, Predictions, Where
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, hidden_field, text_field
-from vgd_kernel.model.confinement import Policy
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.guard import Reach
 from vgd_kernel.model.node import FindService
+from vgd_kernel.model.security.confinement import Policy
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.security.guard import Reach
 
 _PLACES = {"auto": "Event loop", "sandbox": "Sandbox", "service": "Model service"}
 

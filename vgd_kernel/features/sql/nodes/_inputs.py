@@ -9,7 +9,7 @@ from vgd_kernel.features.sql.incoming import is_table
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import SENDER
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
 
 MAX_WAITING = 100
 """Most waiting tables per name."""

@@ -43,9 +43,20 @@ from vgd_kernel.model import (
     config_field,
     text_field,
 )
-from vgd_kernel.model.circuits import Circuits
-from vgd_kernel.model.code_paths import database_access, quoted_paths
-from vgd_kernel.model.confinement import (
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.context import Timer
+from vgd_kernel.model.errors import FlowError, MessageError, VgdError
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.form import Browse, hint
+from vgd_kernel.model.libraries import import_failure
+from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.node import FindService
+from vgd_kernel.model.python.code_analysis import database_access, quoted_paths
+from vgd_kernel.model.runtime.buffering import derived_id
+from vgd_kernel.model.runtime.circuits import Circuits
+from vgd_kernel.model.runtime.folders import Input, absolute_file, folder_of, inputs_named
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.security.confinement import (
     SANDBOX_TYPE,
     TRUSTED,
     Policy,
@@ -53,20 +64,9 @@ from vgd_kernel.model.confinement import (
     policy_of,
     sandbox_field,
 )
-from vgd_kernel.model.context import Timer
-from vgd_kernel.model.credentials import NodeWithCredentials
-from vgd_kernel.model.errors import FlowError, MessageError, VgdError
-from vgd_kernel.model.fields import checked
-from vgd_kernel.model.folders import Input, absolute_file, folder_of, inputs_named
-from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.guard import Reach, guard_of
-from vgd_kernel.model.holding import derived_id
-from vgd_kernel.model.libraries import import_failure
-from vgd_kernel.model.message import SENDER
-from vgd_kernel.model.node import FindService
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.security.guard import Reach, guard_of
 from vgd_kernel.model.services import ConfigNodes
-from vgd_kernel.model.type_names import builtin_type
 
 _EMBEDDED = {"engine": ["sqlite", "duckdb"]}
 _DEFAULT_QUERY = "SELECT 1 AS one"

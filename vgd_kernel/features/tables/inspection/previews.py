@@ -27,11 +27,11 @@ from vgd_kernel.features.tables.inspection.upstream import (
 from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview, Previews
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument, strings_in
-from vgd_kernel.model.folders import absolute_file, file_locator, folder_of
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.serialise import to_jsonable
-from vgd_kernel.model.variables import Variables
+from vgd_kernel.model.runtime.folders import absolute_file, file_locator, folder_of
+from vgd_kernel.model.runtime.notebook_variables import Variables
+from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.inspection.questions import Ask
 

@@ -11,15 +11,15 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview, Previews
-from vgd_kernel.model.confinement import Policy
-from vgd_kernel.model.confinement_rules import check_allowed
-from vgd_kernel.model.deferred import is_deferred
+from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.labels import node_label
 from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.pins import pins_of
-from vgd_kernel.model.variables import Variables
+from vgd_kernel.model.runtime.notebook_variables import Variables
+from vgd_kernel.model.security.confinement import Policy
+from vgd_kernel.model.security.confinement_rules import check_allowed
+from vgd_kernel.model.values.deferred import is_deferred
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.variables import Snapshots

@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._integers import LARGEST, magnitude
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, kind_of, literal
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model.table_values import native_rows
+from vgd_kernel.model.values.table_values import native_rows
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from functools import cache
 from types import ModuleType
 
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 
 
 def definitions(lines: Sequence[str], *modules: ModuleType) -> list[str]:

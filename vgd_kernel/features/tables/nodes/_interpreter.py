@@ -15,7 +15,7 @@ from typing import Any
 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 
 _ATTRIBUTES = frozenset(
     """

@@ -7,9 +7,9 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
 from vgd_kernel.model import Context, Message, Node
-from vgd_kernel.model.deferred import is_deferred
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.values.deferred import is_deferred
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes._formats.options import Options, Reading

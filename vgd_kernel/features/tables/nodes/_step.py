@@ -26,11 +26,11 @@ from vgd_kernel.features.tables.nodes._planning import planner_of
 from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted, literal
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
-from vgd_kernel.model.deferred import is_deferred
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.libraries import import_in_background
-from vgd_kernel.model.reuse import reuse_of
+from vgd_kernel.model.runtime.reuse import reuse_of
+from vgd_kernel.model.values.deferred import is_deferred
 
 if TYPE_CHECKING:
     import pandas as pd

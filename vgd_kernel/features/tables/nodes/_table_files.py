@@ -11,14 +11,14 @@ from typing import Any, ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.model import Context, text_field
-from vgd_kernel.model.credentials import NodeWithCredentials
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.folders import Access
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.guard import Reach, guard_of, hosts_named
+from vgd_kernel.model.runtime.folders import Access
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.security.guard import Reach, guard_of, hosts_named
 from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
-from vgd_kernel.model.typed import environment_text
+from vgd_kernel.model.values.typed_inputs import environment_text
 from vgd_kernel.nodes.storage._files import located
 
 FORMATS = {

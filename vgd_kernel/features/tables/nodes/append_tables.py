@@ -15,7 +15,7 @@ from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import SENDER
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
 
 
 class AppendTables(TableStep):

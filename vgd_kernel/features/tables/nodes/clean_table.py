@@ -21,7 +21,7 @@ from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.times import zone_name
+from vgd_kernel.model.units.times import zone_name
 
 _CLEANINGS = {
     "fill": "Fill empty cells with a value",

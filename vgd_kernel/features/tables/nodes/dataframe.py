@@ -25,14 +25,14 @@ from vgd_kernel.model import (
     Node,
     NodeSpec,
     Receive,
-    paths,
     text_field,
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import NumberText, PathText, Text, field, number, tolerant
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.libraries import import_in_background
-from vgd_kernel.model.table_values import native_rows
+from vgd_kernel.model.values import paths
+from vgd_kernel.model.values.table_values import native_rows
 
 _STATUS_INTERVAL = 1000
 """The status is updated for each message up to this count, then at its multiples."""

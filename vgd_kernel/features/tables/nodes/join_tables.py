@@ -33,8 +33,8 @@ from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import SENDER
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.times import zone_name
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.units.times import zone_name
 
 if TYPE_CHECKING:
     import pandas as pd

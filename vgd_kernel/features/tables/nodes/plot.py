@@ -19,12 +19,13 @@ from vgd_kernel.features.tables.nodes._figure import Chart, Json, Kind, Summary
 from vgd_kernel.features.tables.nodes._frames import names, to_frame
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table
 from vgd_kernel.features.tables.preview import Arrival, Preview
-from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, paths, text_field
+from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text, field
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.reuse import reuse_of
-from vgd_kernel.model.table_values import native_rows
+from vgd_kernel.model.runtime.reuse import reuse_of
+from vgd_kernel.model.values import paths
+from vgd_kernel.model.values.table_values import native_rows
 
 MIME = "application/vnd.plotly.v1+json"
 """MIME type under which Jupyter draws a Plotly figure."""

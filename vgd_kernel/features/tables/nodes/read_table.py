@@ -35,14 +35,14 @@ from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
-from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.node import FiresOn
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.reuse import Reuse, reuse_of
+from vgd_kernel.model.runtime.folders import Input, inputs_named
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.runtime.reuse import Reuse, reuse_of
+from vgd_kernel.model.security.guard import guard_of
 
 _DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
 _ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}

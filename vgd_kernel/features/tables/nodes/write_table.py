@@ -31,11 +31,11 @@ from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
-from vgd_kernel.model.folders import Input, inputs_named
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.guard import guard_of
 from vgd_kernel.model.message import READ_FROM
-from vgd_kernel.model.reuse import reuse_of
+from vgd_kernel.model.runtime.folders import Input, inputs_named
+from vgd_kernel.model.runtime.reuse import reuse_of
+from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.services import limits_of
 
 if TYPE_CHECKING:

@@ -31,8 +31,8 @@ from vgd_kernel.features.tables.notebook.script_format import preamble, wrapped
 from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import has_environment
-from vgd_kernel.model.typed import parse_json
-from vgd_kernel.model.variables import VARIABLE_TYPE, Variables
+from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables
+from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.services.private_values import is_pandas
 from vgd_kernel.services.variables import Snapshots

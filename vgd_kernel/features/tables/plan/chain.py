@@ -35,8 +35,8 @@ from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.reuse import reuse_of
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.runtime.reuse import reuse_of
 from vgd_kernel.model.services import HeavyWork, limits_of
 from vgd_kernel.services.heavy.cluster_tasks import NoClusterError
 from vgd_kernel.services.heavy.heavy import Heavy

@@ -17,7 +17,7 @@ from vgd_kernel.features.tables.plan.files import NotScannedError
 from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system.address_space import address_limit_bytes
 from vgd_kernel.system.live_files import first_bytes
 

@@ -41,9 +41,9 @@ from vgd_kernel.features.tables.plan.lowering.query import LABEL
 from vgd_kernel.features.tables.plan.process import QueryError, spool
 from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work, scratch_folder
 from vgd_kernel.features.tables.settings import TableSettings
-from vgd_kernel.model.deferred import Deferred
 from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.message import clone_value
+from vgd_kernel.model.values.deferred import Deferred
 
 View = Callable[[pl.LazyFrame], pl.LazyFrame]
 
@@ -134,7 +134,7 @@ class LazyTable(Deferred):
     @property
     @abstractmethod
     def key(self) -> tuple[Any, ...]:
-        """All that its rows depend on, in the form that `model.reuse` compares."""
+        """All that its rows depend on, in the form that `model.runtime.reuse` compares."""
 
     @abstractmethod
     def _by_reference(self, work: Work) -> pd.DataFrame:

@@ -34,9 +34,9 @@ from vgd_kernel.model.js.kinds import (
     SymbolValue,
 )
 from vgd_kernel.model.js.values import number_text, to_milliseconds, whole
-from vgd_kernel.model.network import HttpRequest, HttpResponse
-from vgd_kernel.model.platform_context import platform
-from vgd_kernel.model.table_values import native_value
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.values.table_values import native_value
 from vgd_kernel.nodes.function._javascript.needs import MessageUse
 from vgd_kernel.nodes.function._javascript.replicas import Replicas
 from vgd_kernel.system.clock import utc_datetime

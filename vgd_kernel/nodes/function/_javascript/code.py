@@ -8,10 +8,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
-from vgd_kernel.model.javascript_companion import FALLBACK_MODULES, Sidecars
 from vgd_kernel.model.js.libraries import engine_for
-from vgd_kernel.model.module_rules import module_rules
+from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, Sidecars
 from vgd_kernel.model.node import FindService
+from vgd_kernel.model.security.module_rules import module_rules
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory, limits_of
 from vgd_kernel.nodes.function._javascript.needs import names_without_declaration, without_comments
 

@@ -17,11 +17,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Context, Message, Receive
-from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
-from vgd_kernel.model.folders import NO_FOLDER, folder_of
-from vgd_kernel.model.javascript_companion import CompanionEndedError, Sidecar, Sidecars
 from vgd_kernel.model.js.libraries import engine_for
+from vgd_kernel.model.js.sidecar import CompanionEndedError, Sidecar, Sidecars
+from vgd_kernel.model.python.code_analysis import quoted_paths
+from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of
 from vgd_kernel.model.services import FlowLimits, JavaScript, JavaScriptFactory, limits_of
 from vgd_kernel.nodes.function._javascript.border import Border, border_of
 from vgd_kernel.nodes.function._javascript.code import LOAD_S, faults

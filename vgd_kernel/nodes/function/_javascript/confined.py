@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from vgd_kernel.model import Context, Message, Timer
-from vgd_kernel.model.confinement import Policy, SandboxError
 from vgd_kernel.model.errors import ExpressionError, FlowError
-from vgd_kernel.model.javascript_companion import Sidecars
 from vgd_kernel.model.js.libraries import engine_for
+from vgd_kernel.model.js.sidecar import Sidecars
+from vgd_kernel.model.security.confinement import Policy, SandboxError
 from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.border import Border
 from vgd_kernel.nodes.function._javascript.code import runs_in_nodejs

@@ -19,9 +19,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Timer
-from vgd_kernel.model.code_paths import quoted_paths
 from vgd_kernel.model.context import Scope
-from vgd_kernel.model.context_backend import REPLICATED, AllCommitted
 from vgd_kernel.model.errors import (
     ExpressionError,
     NodeMemoryError,
@@ -29,13 +27,15 @@ from vgd_kernel.model.errors import (
     UnknownNodeError,
     VgdError,
 )
-from vgd_kernel.model.events import status_arguments
-from vgd_kernel.model.folders import folder_of
-from vgd_kernel.model.holding import Release
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.moments import MomentLibrary
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.python.code_analysis import quoted_paths
+from vgd_kernel.model.runtime.buffering import Release
+from vgd_kernel.model.runtime.context_stores import REPLICATED, AllCommitted
+from vgd_kernel.model.runtime.folders import folder_of
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
+from vgd_kernel.model.telemetry.events import status_arguments
 from vgd_kernel.nodes.function._javascript.ahead import FEWEST, ahead_of
 from vgd_kernel.nodes.function._javascript.border import Border, border_of, flat_part
 from vgd_kernel.nodes.function._javascript.code import (

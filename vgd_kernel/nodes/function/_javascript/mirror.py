@@ -21,10 +21,11 @@ from functools import reduce
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model import UNDEFINED, paths
-from vgd_kernel.model.context_backend import MirroredStore, ScopeId
+from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.message import clone_value
+from vgd_kernel.model.runtime.context_stores import MirroredStore, ScopeId
+from vgd_kernel.model.values import paths
 from vgd_kernel.nodes.function._javascript.references import (
     Keys,
     Reference,
@@ -43,7 +44,7 @@ CONTENDED_S = 60.0
 
 
 class ScopeMirror:
-    """Implements `vgd_kernel.model.context_backend.Mirror`.
+    """Implements `vgd_kernel.model.runtime.context_stores.Mirror`.
 
     Attributes:
         replicas: One for each engine that uses the scope.

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.js.values import number_text, truthy, type_name, whole
-from vgd_kernel.model.network import HttpRequest
+from vgd_kernel.model.net.http import HttpRequest
 
 _SAFE = 2**53
 _HALF = 2**52

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any, cast
 import msgspec
 
 from vgd_kernel.model import UNDEFINED, Context
-from vgd_kernel.model.context_backend import MirroredScope
 from vgd_kernel.model.errors import ExpressionError, NodeMemoryError
 from vgd_kernel.model.message import clone_value
+from vgd_kernel.model.runtime.context_stores import MirroredScope
 from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.mirror import ScopeMirror
 from vgd_kernel.nodes.function._javascript.references import fingerprint, is_mutable

@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from vgd_kernel.model import UNDEFINED, Context, Message
-from vgd_kernel.model.platform_context import platform
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.nodes.function._javascript.border import Border, border_of
 from vgd_kernel.nodes.function._javascript.isolate import JavaScriptFunction
 from vgd_kernel.nodes.function._javascript.needs import without_comments

@@ -21,7 +21,7 @@ from typing import Any, Literal, NamedTuple
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.context import Scope
 from vgd_kernel.model.js.values import whole
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.nodes.function._javascript.code import changes_globals
 from vgd_kernel.nodes.function._javascript.needs import (
     RESERVED_WORDS,

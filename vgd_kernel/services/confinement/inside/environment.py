@@ -79,7 +79,7 @@ def mismatch_advice(error: BaseException) -> str:
 def move_in(path: str, directory: str, former: dict[str, Any], variables: dict[str, str]) -> None:
     """Give a worker that is not confined the flow's folder, and the variables of its platform."""
     from vgd_kernel.engine.folder import RunFolder
-    from vgd_kernel.model.folders import current
+    from vgd_kernel.model.runtime.folders import current
 
     os.environ.update(variables)
     os.chdir(directory)

@@ -11,8 +11,8 @@ from typing import Any
 
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.reporting.reports import STACK_FRAMES
-from vgd_kernel.model.confinement import SandboxError, Violation, how_to_grant
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.security.confinement import SandboxError, Violation, how_to_grant
 from vgd_kernel.services.confinement.inside.manners import RefusedError
 
 MOST_CHARACTERS = 10_000

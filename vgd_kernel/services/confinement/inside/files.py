@@ -22,7 +22,7 @@ from importlib.machinery import ModuleSpec
 from importlib.util import spec_from_loader
 from typing import Any, Self
 
-from vgd_kernel.model.confinement import SandboxError
+from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.services.confinement.inside.link import Link
 from vgd_kernel.services.confinement.inside.manners import RefusedError
 

@@ -11,9 +11,9 @@ from functools import cached_property
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from vgd_kernel.model.confinement import SandboxError
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.network import HttpRequest, HttpResponse
+from vgd_kernel.model.net.http import HttpRequest, HttpResponse
+from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.services.confinement.frames import EFFECT, HEAD, QUESTION, Codec
 from vgd_kernel.system import posix
 

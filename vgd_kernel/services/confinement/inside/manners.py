@@ -12,7 +12,7 @@ import socket
 import sys
 from typing import Any
 
-from vgd_kernel.model.confinement import SandboxError, Violation, how_to_grant
+from vgd_kernel.model.security.confinement import SandboxError, Violation, how_to_grant
 from vgd_kernel.services.confinement.inside.link import Link
 
 _STARTS = frozenset(

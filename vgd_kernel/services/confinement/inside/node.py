@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Any, Self, cast
 
 from vgd_kernel.model import Context, Message, Receive
-from vgd_kernel.model.folders import FlowFolder
-from vgd_kernel.model.python_results import is_message_list
+from vgd_kernel.model.python.results import is_message_list
+from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.nodes.function._python_code import load, names, receiver
 from vgd_kernel.services.confinement.frames import SEND
 from vgd_kernel.services.confinement.inside.link import Link

@@ -20,7 +20,7 @@ from typing import Any
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.model.errors import ExpressionError, NodeTimeoutError
-from vgd_kernel.model.javascript_companion import CompanionEndedError, SidecarListener
+from vgd_kernel.model.js.sidecar import CompanionEndedError, SidecarListener
 from vgd_kernel.services.nodejs.process import (
     START_S,
     Ending,
@@ -76,7 +76,7 @@ class _Process(NodeProcess):
 
 
 class FunctionCompanion:
-    """Implements `vgd_kernel.model.javascript_companion.Sidecar`."""
+    """Implements `vgd_kernel.model.js.sidecar.Sidecar`."""
 
     def __init__(self, launch: Launch, listener: SidecarListener, memory_bytes: int) -> None:
         """Take what to start, and how much the process may hold."""

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from vgd_kernel.model.confinement import Policy
-from vgd_kernel.model.javascript_companion import ConfinedSidecar, Sidecar, SidecarListener
+from vgd_kernel.model.js.sidecar import ConfinedSidecar, Sidecar, SidecarListener
+from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.nodejs.executable import OLDEST, NodeJs, find_nodejs
 from vgd_kernel.services.nodejs.functions.companion import FunctionCompanion
@@ -24,7 +24,7 @@ OLDEST_UNRESTRICTED = (18, 0, 0)
 
 @dataclass(frozen=True, slots=True)
 class FunctionCompanions:
-    """Implements `vgd_kernel.model.javascript_companion.Sidecars`.
+    """Implements `vgd_kernel.model.js.sidecar.Sidecars`.
 
     Attributes:
         node: The program; empty: the one that `find_nodejs` chooses.

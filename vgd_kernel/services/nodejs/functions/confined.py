@@ -19,8 +19,8 @@ from typing import Any
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.model.confinement import Policy, Violation
-from vgd_kernel.model.javascript_companion import SidecarListener
+from vgd_kernel.model.js.sidecar import SidecarListener
+from vgd_kernel.model.security.confinement import Policy, Violation
 from vgd_kernel.services.nodejs.functions.companion import FunctionCompanion
 from vgd_kernel.services.nodejs.process import Ending, Handlers, Launch, NodeProcess
 from vgd_kernel.system.tasks import TaskSet
@@ -39,7 +39,7 @@ _MOST_NAMES = 1000
 
 
 class ConfinedProcess(FunctionCompanion):
-    """Implements `vgd_kernel.model.javascript_companion.ConfinedSidecar`."""
+    """Implements `vgd_kernel.model.js.sidecar.ConfinedSidecar`."""
 
     _cpu_before_s: float | None
 

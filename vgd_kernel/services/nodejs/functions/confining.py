@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from functools import cache
 
-from vgd_kernel.model.confinement import Policy
+from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.services.confinement.layers import WITHOUT_FORK, Layers, refusal
 from vgd_kernel.services.nodejs.functions import launcher

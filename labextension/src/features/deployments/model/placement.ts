@@ -1,4 +1,4 @@
-/** Where a part of a flow is to run: `vgd.placement` (`vgd_kernel/model/placement.py`). */
+/** Where a part of a flow is to run: `vgd.placement` (`vgd_kernel/model/distribution/placement.py`). */
 
 import { isObject, typedText, type Json, type JsonObject } from '../../../model/entry.js';
 import type { Findings } from '../../../model/validate.js';

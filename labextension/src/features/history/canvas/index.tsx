@@ -1,4 +1,4 @@
-/** The history setting in the form of a tab: `vgd.history` (`vgd_kernel/model/history.py`). */
+/** The history setting in the form of a tab: `vgd.history` (`vgd_kernel/model/document/history_limits.py`). */
 
 import type { JSX } from 'react';
 import type { CanvasFeature } from '../../../canvas/features.js';

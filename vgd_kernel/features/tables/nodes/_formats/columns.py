@@ -45,7 +45,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
 )
 from vgd_kernel.features.tables.nodes._table import is_code_name
 from vgd_kernel.model.errors import BadRows
-from vgd_kernel.model.times import zone_name
+from vgd_kernel.model.units.times import zone_name
 
 TRUE = ("true", "wahr", "vrai", "verdadero", "vero", "waar")
 FALSE = ("false", "falsch", "faux", "falso", "onwaar")

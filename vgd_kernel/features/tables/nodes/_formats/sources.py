@@ -19,9 +19,9 @@ from urllib.parse import unquote, urlsplit
 
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError, listed
 from vgd_kernel.features.tables.nodes._formats.script_reading import in_order
-from vgd_kernel.model.confinement import SandboxError, how_to_grant
-from vgd_kernel.model.folders import current
-from vgd_kernel.model.guard import Guard
+from vgd_kernel.model.runtime.folders import current
+from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
+from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.system.http import limited
 from vgd_kernel.system.live_files import first_bytes, is_side_file
 

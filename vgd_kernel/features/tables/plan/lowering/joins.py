@@ -28,7 +28,7 @@ from vgd_kernel.features.tables.plan.lowering.query import (
 )
 from vgd_kernel.features.tables.plan.lowering.reference import TABLE
 from vgd_kernel.features.tables.plan.lowering.row_steps import translate
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 
 _KEYLESS = f"{HIDDEN}keyless"
 _ROWS = [f"{HIDDEN}first row", f"{HIDDEN}second row"]

@@ -31,7 +31,7 @@ from vgd_kernel.features.tables.plan.lowering.reference import (
     parsable,
     result_of,
 )
-from vgd_kernel.model.python_syntax import parse_python
+from vgd_kernel.model.python.syntax import parse_python
 
 
 def lower_code(step: TableStep, source: Query) -> Query:

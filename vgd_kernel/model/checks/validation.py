@@ -1,0 +1,238 @@
+"""Validates a flow and lists all its problems, without starting anything.
+
+``vgd check``, the canvas and the server call `check` before a start. An error concerns one node,
+wire or test case, which is skipped while the rest runs, because unfinished nodes are common. With
+``strict``, any error prevents the start.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from vgd_kernel.feature import parts
+from vgd_kernel.model.builder.names import suggest_types
+from vgd_kernel.model.catalog.npm_packages import package_of
+from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
+from vgd_kernel.model.checks.agents import check_agents
+from vgd_kernel.model.checks.configs import check_configs
+from vgd_kernel.model.checks.links import check_links
+from vgd_kernel.model.checks.loops import check_loops
+from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
+from vgd_kernel.model.checks.partitions import check_cuts
+from vgd_kernel.model.checks.reachability import check_reach
+from vgd_kernel.model.checks.secrets import check_secrets
+from vgd_kernel.model.checks.types import check_types
+from vgd_kernel.model.checks.view import View
+from vgd_kernel.model.distribution.placement import check_placements
+from vgd_kernel.model.document.cases import check_cases
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, bad_instance
+from vgd_kernel.model.document.queue_limits import check_limits
+from vgd_kernel.model.document.wiring import is_structural, wires_of
+from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, Problem, field_problem
+from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.libraries import need_libraries
+from vgd_kernel.model.node import FindService, Node
+from vgd_kernel.model.pins import check_pins
+from vgd_kernel.model.registry import Registry
+
+REST_RUNS = "The node is skipped and the rest of the flow runs"
+"""A phrase in a problem's action, which is replaced if the flow does not start."""
+
+CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
+    check_links,
+    check_agents,
+    check_reach,
+    check_loops,
+    check_types,
+    check_configs,
+    check_secrets,
+    check_pins,
+    check_cuts,
+)
+"""The checks of the flow as a whole, in the order in which their problems are reported."""
+
+
+def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
+    """Return the problem for a type that is not installed, with its package if known."""
+    if failure := registry.failure(str(entry["type"])):
+        return Problem(
+            severity="error",
+            node=str(entry["id"]),
+            type=str(entry["type"]),
+            field="type",
+            seen=f'Node type "{entry["type"]}" is installed but failed to load',
+            expected="",
+            action=f"{REST_RUNS}. {failure}",
+            code="unknown-type",
+        )
+    known = package_of(str(entry["type"]))
+    owner, _, plain = str(entry["type"]).partition(":")
+    package = (
+        f"the package that provides it ({known} in Node-RED)"
+        if known
+        else "the package that provides it"
+    )
+    if plain and owner not in ("__main__", "vgd") and registry.get(BUILTIN_PREFIX + plain):
+        package = f"the package {owner}"
+    advice = "" if known or plain else suggest_types(registry, owner, as_stored=True)
+    if registry.ignores_folder and not plain:
+        advice = f"{advice} Sandboxed flows do not load nodes from their own folder.".lstrip()
+    return Problem(
+        severity="error",
+        node=str(entry["id"]),
+        type=str(entry["type"]),
+        field="type",
+        seen=f'Unknown node type "{entry["type"]}"',
+        expected="an installed type (`vgd nodes` lists them)",
+        action=" ".join(
+            (
+                (f"{REST_RUNS}; install {package} or remove the node."),
+                *filter(None, [advice]),
+                *registry.broken.values(),
+            )
+        ),
+        code="unknown-type",
+    )
+
+
+def missing_target(entry: Mapping[str, Any], port: int, target: str) -> Problem:
+    """Return the problem for a wire to a missing node, which Node-RED drops silently."""
+    return Problem(
+        severity="warning",
+        node=str(entry["id"]),
+        type=str(entry["type"]),
+        field=f"wires.{port}",
+        seen=f'Output {port} is wired to "{target}", which is not in the flow',
+        expected="",
+        action="Remove the wire or add the node. Messages sent on this wire are dropped.",
+        code="missing-target",
+    )
+
+
+def check(
+    document: FlowDocument, registry: Registry, service: FindService | None = None
+) -> tuple[Problem, ...]:
+    """Return all problems of a flow: first those of each node, then those of the entire flow.
+
+    Args:
+        document: The flow.
+        registry: The node types.
+        service: Provides the services with which nodes check their code. If None, that is skipped.
+    """
+    problems: list[Problem] = []
+    configs: dict[str, Node] = {}
+    for entry in document:
+        type_name = entry["type"]
+        subflow = type_name.removeprefix(SUBFLOW_PREFIX)
+        if subflow != type_name and subflow not in document:
+            problems.append(bad_instance(entry, subflow, known=False))
+        elif not is_structural(type_name):
+            try:
+                problems += _check_node(entry, registry, service, configs)
+            except NodeConfigError as error:
+                problems += error.problems
+        problems += _check_wires(entry, document)
+    problems += _check_tabs(document)
+    view = View(document, registry, configs)
+    for look in (*CHECKS, *(part.check for part in parts("flow_checks"))):
+        problems += look(view)
+    problems += check_cases(document)
+    problems += check_limits(document)
+    problems += check_placements(document)
+    return tuple(_placed(problem, document) for problem in problems)
+
+
+def _placed(problem: Problem, document: FlowDocument) -> Problem:
+    """Return a problem with the names of its node and tab."""
+    entry = document.entry(problem.node) if problem.node in document else {}
+    tab = str(entry.get("z") or "")
+    home = document.entry(tab) if tab in document else {}
+    label = home.get("label") or home.get("name") or home.get("id") or ""
+    return replace(problem, name=str(entry.get("name") or ""), tab=str(label))
+
+
+def refuse(problems: Iterable[Problem], *, strict: bool = False) -> None:
+    """Raise if the problems prevent a flow from starting, which requires ``strict``.
+
+    Raises:
+        FlowInvalidError: Carries all problems.
+    """
+    listed = tuple(problems)
+    if strict and any(problem.severity == "error" for problem in listed):
+        raise FlowInvalidError(tuple(_not_started(problem) for problem in listed))
+
+
+def _not_started(problem: Problem) -> Problem:
+    """Reword a problem to say that the flow was not started."""
+    action = problem.action.replace(REST_RUNS, "The flow was not started")
+    return replace(problem, action=action)
+
+
+def _check_node(
+    entry: Mapping[str, Any],
+    registry: Registry,
+    service: FindService | None,
+    configs: dict[str, Node],
+) -> Iterator[Problem]:
+    cls = registry.get(entry["type"])
+    if cls is None:
+        yield unknown_type(entry, registry)
+        return
+    yield from misspelled_fields(cls, entry, entry["id"])
+    config = cls.parse(entry)
+    if service is not None:
+        need_libraries(cls.spec, entry["id"])
+    wrong = list(config.examine(service)) if service is not None else []
+    if not wrong:
+        configs[entry["id"]] = config
+    for pair in wrong:
+        yield field_problem(entry["id"], entry["type"], *pair)
+
+
+def _check_wires(entry: Mapping[str, Any], document: FlowDocument) -> Iterator[Problem]:
+    wires = entry.get("wires", [])
+    well_formed = isinstance(wires, list) and all(
+        isinstance(port, list) and all(isinstance(target, str) for target in port) for port in wires
+    )
+    if not well_formed:
+        yield Problem(
+            severity="error",
+            node=entry["id"],
+            type=entry["type"],
+            field="wires",
+            seen=f"Got {wires!r}"[:120],
+            expected="a list of ports, each a list of node IDs",
+            action="Fix the field in the flow file, or draw the wires again.",
+            code="bad-wires",
+        )
+    for port, target in wires_of(entry):
+        if target not in document:
+            yield missing_target(entry, port, target)
+
+
+def _check_tabs(document: FlowDocument) -> Iterator[Problem]:
+    """Yield a warning for each missing tab that nodes refer to.
+
+    A flow without any tab is accepted, because the editor exports a selection that way.
+    """
+    if all(entry["type"] != "tab" for entry in document):
+        return
+    missing: dict[str, list[Mapping[str, Any]]] = {}
+    for entry in document:
+        tab = str(entry.get("z") or "")
+        if tab and tab not in document:
+            missing.setdefault(tab, []).append(entry)
+    for tab, (first, *others) in missing.items():
+        more = f" (as do {len(others)} more)" if others else ""
+        yield Problem(
+            severity="warning",
+            node=first["id"],
+            type=first["type"],
+            field="z",
+            seen=f'This node is on the tab "{tab}", which is not in the flow{more}',
+            expected="",
+            action="Add the tab, or move the node to an existing one.",
+            code="missing-tab",
+        )

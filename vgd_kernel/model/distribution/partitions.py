@@ -1,0 +1,324 @@
+"""Splits a flow into partitions that run on separate workers, joined by crossings.
+
+A partition is a complete flow document. A wire or link into another partition becomes a crossing:
+the source's partition gets a hidden ``wire out`` node with the crossing's ID, wired to the same
+port. Node-RED's semantics hold across partitions, except that each has its own flow and global
+context. ``vgd check`` reports where that matters.
+
+`partition_map` assigns the nodes. Tabs, groups, subflows and config nodes are copied to where they
+are needed. Comments and disabled nodes are omitted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+from vgd_kernel.model.catalog.type_names import FLOW_WIDE
+from vgd_kernel.model.distribution.partition_map import (
+    MAIN,
+    PartitionMap,
+    is_answering,
+    is_node,
+    texts_of,
+    with_ends_marked,
+)
+from vgd_kernel.model.distribution.placement import Placement, placement_of
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES
+from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.registry import has_role, has_type
+
+WIRE_OUT = "wire out"
+"""Type of the node that hands messages to a crossing."""
+
+
+@dataclass(frozen=True, slots=True)
+class Partition:
+    """A part of a flow that runs on one worker, or on several as replicas.
+
+    Attributes:
+        name: A readable, unique name, which changes only if the placement does.
+        placement: Its effective placement. ``near`` and ``apart`` name partitions here.
+        entries: Its flow. Unchanged entries are shared with the original document.
+    """
+
+    name: str
+    placement: Placement
+    entries: list[Entry]
+
+
+@dataclass(frozen=True, slots=True)
+class Crossing:
+    """All wires from one output port into one other partition.
+
+    Attributes:
+        id: The ID of the ``wire out`` entry, unique in the flow.
+        source: The ID of the sending node.
+        port: Its output port.
+        origin: The name of the source's partition.
+        to: The name of the targets' partition.
+        targets: The IDs of the nodes that get each message, in order.
+        looped: Messages that cross here may come back to the origin.
+        to_all: Every replica gets each message, because only one has the connection to reply on.
+    """
+
+    id: str
+    source: str
+    port: int
+    origin: str
+    to: str
+    targets: tuple[str, ...]
+    looped: bool = False
+    to_all: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Cut:
+    """A partitioned flow: one or more partitions, and the crossings between them."""
+
+    partitions: tuple[Partition, ...]
+    crossings: tuple[Crossing, ...]
+
+
+def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
+    """Split a flow into partitions and crossings.
+
+    Args:
+        entries: The entries of the entire flow.
+        outermost: The deployment's placement, which encloses those in the flow.
+
+    Raises:
+        NodeConfigError: A placement is invalid.
+    """
+    listed = with_ends_marked(entries)
+    if all(placement_of(entry) is None for entry in listed):
+        return Cut((Partition(MAIN, _resolved(outermost, {}, MAIN), listed),), ())
+    document = FlowDocument.adopt({entry["id"]: entry for entry in listed})
+    homes = PartitionMap(document, outermost)
+    placements = homes.placements or {MAIN: outermost}
+    if len(placements) == 1:
+        (placement,) = placements.values()
+        return Cut((Partition(MAIN, _resolved(placement, {}, MAIN), listed),), ())
+    wires = _Wires(document, homes)
+    partitions = []
+    for index, (name, placement) in enumerate(placements.items()):
+        nodes = {e["id"]: wires.of(e, name) for e in listed if name in homes.of(e["id"])}
+        needed_ids = needed(document, nodes, everything=index == 0)
+        own = [nodes.get(entry["id"], entry) for entry in listed if entry["id"] in needed_ids]
+        hidden = [
+            {"id": crossing.id, "type": WIRE_OUT, "z": nodes[crossing.source].get("z", ""),
+             "wires": []}
+            for crossing in wires.crossings if crossing.origin == name
+        ]  # fmt: skip
+        near = {
+            id: _partition_of(id, document, homes)
+            for id in (placement.near, placement.apart)
+            if id in document
+        }
+        partitions.append(Partition(name, _resolved(placement, near, name), [*own, *hidden]))
+    return Cut(tuple(partitions), tuple(_with_loops(wires.crossings)))
+
+
+def check_replicas(entries: Iterable[Entry], replicas: int) -> None:
+    """Reject multiple replicas of a partition that has a chat.
+
+    Raises:
+        NodeConfigError: Names each *chat in* node.
+    """
+    chats = [e for e in entries if replicas > 1 and not e.get("d") and has_role(e, "conversation")]
+    if chats:
+        seen = f"{replicas} replicas would each store different conversations"
+        action = "Set replicas only on a group of the downstream nodes."
+        raise NodeConfigError(
+            tuple(
+                Problem(
+                    "error", e["id"], e["type"], "", seen, "one replica", action, code="placement"
+                )
+                for e in chats
+            )
+        )
+
+
+def check_groups(whole: Cut) -> None:
+    """Reject what cannot work in partitions that run on each device of a group.
+
+    Raises:
+        FlowError: Says what to change.
+    """
+    for part in whole.partitions:
+        if part.placement.each and (problem := _group_problem(part, whole)):
+            what = "The flow" if len(whole.partitions) == 1 else f'Part "{part.name}"'
+            raise FlowError(f"{what} runs on each device of a group, {problem}")
+
+
+def _group_problem(part: Partition, whole: Cut) -> str:
+    placement = part.placement
+    if not placement.labels:
+        return "but no labels select the devices. Add some, such as role=meter."
+    conflicts = {
+        "replicas": placement.replicas > 1,
+        "partition_key": placement.partition_key,
+        "near": placement.near,
+        "apart": placement.apart,
+        "when_alone": placement.when_alone not in (None, "here"),
+    }
+    if field := next((field for field, is_set in conflicts.items() if is_set), ""):
+        return f"with one instance that stays on its device. Remove {field} from the placement."
+    for other in whole.partitions:
+        if part.name in (other.placement.near, other.placement.apart):
+            return f'so "{other.name}" cannot be near it or apart from it. Use labels instead.'
+    for crossing in whole.crossings:
+        if crossing.to == part.name:
+            return (
+                f'so the wire from node "{crossing.source}" in "{crossing.origin}" has no single '
+                "receiver. Put both nodes in one group or tab with this placement, or send the "
+                "messages to the devices over MQTT."
+            )
+    if any(has_role(entry, "conversation") and not entry.get("d") for entry in part.entries):
+        return "so each device would store different conversations. Move the chat to another part."
+    return ""
+
+
+class _Wires:
+    """Replaces the wires that leave a partition with crossings.
+
+    Attributes:
+        crossings: The crossings so far, without ``looped``.
+    """
+
+    def __init__(self, document: FlowDocument, homes: PartitionMap) -> None:
+        self.crossings: list[Crossing] = []
+        self._document = document
+        self._homes = homes
+
+    def of(self, entry: Entry, name: str) -> Entry:
+        """Return an entry rewired for a partition, or the same object if nothing changes."""
+        if entry["type"] == "link out" and entry.get("mode", "link") == "link":
+            targets = [target for _, target in self._homes.steps[entry["id"]]]
+            return {**entry, "links": self._lead(entry, 0, targets, name)}
+        wires = entry.get("wires")
+        ports = wires if isinstance(wires, list) else []
+        led = [
+            self._lead(entry, port, texts_of(targets), name) for port, targets in enumerate(ports)
+        ]
+        return entry if led == ports else {**entry, "wires": led}
+
+    def _lead(self, entry: Entry, port: int, targets: list[str], name: str) -> list[str]:
+        """Return what a port is wired to in a partition."""
+        ends: dict[str, None] = {}
+        away: dict[str, Crossing] = {}
+        for target in targets:
+            if target not in self._document:
+                ends[target] = None  # the engine reports it
+                continue
+            to_all = is_answering(self._document.entry(target))
+            for to in self._homes.of(target):
+                if to == name:
+                    ends[target] = None
+                    continue
+                id = f"{entry['id']}:{port}:{name}>{to}" + ("*" if to_all else "")
+                crossing = away.get(id) or Crossing(
+                    id, entry["id"], port, name, to, (), to_all=to_all
+                )
+                if target not in crossing.targets:
+                    away[id] = replace(crossing, targets=(*crossing.targets, target))
+                ends[id] = None
+        self.crossings += away.values()
+        return list(ends)
+
+
+def needed(document: FlowDocument, nodes: Mapping[str, Entry], *, everything: bool) -> set[str]:
+    """Return the IDs of nodes and their dependencies: configs, subflows, tabs and groups.
+
+    Args:
+        document: The flow.
+        nodes: The nodes of a partition.
+        everything: Also include unreferenced config nodes.
+    """
+    inner: dict[str, list[str]] = {}
+    for entry in document:
+        inner.setdefault(str(entry.get("z") or ""), []).append(entry["id"])
+    named = {name for entry in document for name in _names(entry, document)} if everything else {}
+    ids = set(nodes)
+    waiting = [
+        *nodes,
+        *(
+            entry["id"]
+            for entry in document
+            if has_type(entry, *FLOW_WIDE)
+            or (everything and _is_config(entry) and entry["id"] not in named)
+        ),
+    ]
+    while waiting:
+        id = waiting.pop()
+        ids.add(id)
+        entry = document.entry(id)
+        references = {str(entry.get("z") or ""), str(entry.get("g") or "")}
+        references.update(
+            name for name in _names(entry, document) if _is_config(document.entry(name))
+        )
+        if entry["type"].startswith(SUBFLOW_PREFIX):
+            references.add(entry["type"].removeprefix(SUBFLOW_PREFIX))
+        if entry["type"] == "subflow":
+            references.update(inner.get(id, ()))
+        waiting += [name for name in references - ids if name in document]
+    return ids
+
+
+def _is_config(entry: Mapping[str, Any]) -> bool:
+    return not is_node(entry) and entry["type"] not in STRUCTURAL_TYPES
+
+
+def _names(value: Any, document: FlowDocument) -> Iterator[str]:
+    """Yield the IDs that an entry refers to, excluding wires."""
+    if isinstance(value, str):
+        if value in document:
+            yield value
+    elif isinstance(value, Mapping):
+        for key, item in value.items():
+            if key not in ("id", "z", "g", "wires", "nodes"):
+                yield from _names(item, document)
+    elif isinstance(value, list):
+        for item in value:
+            yield from _names(item, document)
+
+
+def _partition_of(id: str, document: FlowDocument, homes: PartitionMap) -> str:
+    """Return the partition of a node, group or tab, or an empty string if none of it runs."""
+    if homes.of(id):
+        return homes.of(id)[0]
+    if homes.name_of(id) in homes.placements:
+        return homes.name_of(id)
+    inside = (e["id"] for e in document if id in (e.get("z"), e.get("g")) and homes.of(e["id"]))
+    return next((homes.of(entry)[0] for entry in inside), "")
+
+
+def _resolved(placement: Placement, near: Mapping[str, str], name: str) -> Placement:
+    """Return a placement whose ``near`` and ``apart`` name other partitions, or none."""
+    updates = {
+        field: "" if near.get(id, name) == name else near[id]
+        for field, id in (("near", placement.near), ("apart", placement.apart))
+        if id
+    }
+    return placement.model_copy(update=updates) if updates else placement
+
+
+def _with_loops(crossings: list[Crossing]) -> Iterator[Crossing]:
+    """Yield the crossings, with ``looped`` set on those that are part of a cycle."""
+    onward: dict[str, set[str]] = {}
+    for crossing in crossings:
+        onward.setdefault(crossing.origin, set()).add(crossing.to)
+    reached: dict[str, set[str]] = {}
+    for start in onward:
+        visited: set[str] = set()
+        waiting = [start]
+        while waiting:
+            new = onward.get(waiting.pop(), set()) - visited
+            visited |= new
+            waiting += new
+        reached[start] = visited
+    for crossing in crossings:
+        yield replace(crossing, looped=crossing.origin in reached.get(crossing.to, ()))

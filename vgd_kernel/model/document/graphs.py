@@ -1,0 +1,73 @@
+"""Graphs: parts of a flow that a node with the role ``graph`` runs step by step.
+
+The steps stay nodes of the run, but the wires between them become the edges of the graph. The node
+type decides which nodes are steps, and `vgd_kernel.engine.execution.graph_steps` runs them for it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Protocol
+
+from vgd_kernel._moved_modules import keep_moved_names
+from vgd_kernel.model.catalog.type_names import RESERVED
+from vgd_kernel.model.document.expand import Expanded
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.registry import Registry, installed
+
+DONE = -1
+"""A port number that means that the step has finished with a message."""
+
+
+@dataclass(frozen=True, slots=True)
+class GraphShape:
+    """The nodes and edges of a drawn graph.
+
+    Attributes:
+        start: Id of the node that runs it.
+        edges: For the start and each step, the steps that each of its outputs leads to.
+    """
+
+    start: str
+    edges: Mapping[str, tuple[tuple[str, ...], ...]]
+
+    def targets(self, id: str) -> tuple[str, ...]:
+        """Return the steps that any output of a node leads to."""
+        return tuple(dict.fromkeys(target for port in self.edges[id] for target in port))
+
+    def forward_sources(self) -> dict[str, set[str]]:
+        """Return the predecessors of each node, ignoring back edges."""
+        sources: dict[str, set[str]] = {id: set() for id in self.edges}
+        path, seen = {self.start: iter(self.targets(self.start))}, {self.start}
+        while path:
+            id = next(reversed(path))
+            target = next(path[id], None)
+            if target is None:
+                del path[id]
+            elif target not in path:
+                sources[target].add(id)
+                if target not in seen:
+                    seen.add(target)
+                    path[target] = iter(self.targets(target))
+        return sources
+
+
+class StepReports(Protocol):
+    """The object that a graph's start node shares with the hidden nodes after its steps."""
+
+    def report(self, step: str, port: int, msg: Message) -> None:
+        """Take a message that a step has sent, or is `DONE` with."""
+
+
+def cut_graphs(flow: Expanded, registry: Registry | None = None) -> Expanded:
+    """Return a flow with its ``graphs``, and without the wires between their steps."""
+    registry = registry or installed()
+    types = dict.fromkeys(entry["type"] for entry in flow.nodes.values() if not entry.get("d"))
+    for cls in dict.fromkeys(registry.get(type) for type in types if type not in RESERVED):
+        if cls is not None and "graph" in cls.spec.roles:
+            flow = cls._cut_graphs(flow)
+    return flow
+
+
+keep_moved_names(__name__)

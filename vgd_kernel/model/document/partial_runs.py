@@ -1,0 +1,86 @@
+"""Partial runs: the flow for running one node, everything after it, or everything up to it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Literal
+
+from vgd_kernel.model.document.wiring import links_of, wires_of
+from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.pins import pins_of
+
+Part = Literal["this", "from", "to"]
+"""The node alone, with its downstream nodes, or with its upstream nodes."""
+
+SINK = "vgd-sink"
+"""Id of the junction at the end of a part."""
+
+
+def part_of(document: FlowDocument, node: str, part: Part) -> FlowDocument:
+    """Return a copy of a flow in which all nodes outside a part are disabled.
+
+    Config nodes stay enabled. The upstream search stops at pinned nodes, whose inputs need not run.
+    If the part ends at the node, its outputs are wired to a junction (`SINK`), so that its messages
+    can be inspected.
+    """
+    enabled = nodes_of(document, node, part)
+    entries = [
+        {**entry, "d": True} if "wires" in entry and entry["id"] not in enabled else entry
+        for entry in document.entries()
+    ]
+    last = document.entry(node)
+    if part != "from" and last.get("wires"):
+        entries = [
+            {**entry, "wires": [[SINK] for _ in last["wires"]]} if entry["id"] == node else entry
+            for entry in entries
+        ]
+        sink = {"id": SINK, "type": "junction", "z": last.get("z", ""), "x": 0, "y": 0}
+        entries.append({**sink, "wires": [[]]})
+    return FlowDocument(entries)
+
+
+def nodes_of(document: FlowDocument, node: str, part: Part) -> set[str]:
+    """Return the ids of the nodes of a part."""
+    if part == "this":
+        return {node}
+    onward = _onward(document)
+    if part == "from":
+        return _reached(onward, node, ends=())
+    backward: dict[str, set[str]] = {}
+    for source, targets in onward.items():
+        for target in targets:
+            backward.setdefault(target, set()).add(source)
+    pinned = [entry["id"] for entry in document if pins_of(entry) is not None]
+    return _reached(backward, node, ends=pinned)
+
+
+def starts_of(document: FlowDocument, nodes: Iterable[str]) -> list[str]:
+    """Return the nodes whose buttons start a part: inject nodes and pinned nodes."""
+    starts = []
+    for id in nodes:
+        entry: Mapping[str, Any] = document.entry(id)
+        if pins_of(entry) is not None or entry["type"] == "inject":
+            starts.append(id)
+    return sorted(starts)
+
+
+def _onward(document: FlowDocument) -> dict[str, set[str]]:
+    onward = {
+        str(entry["id"]): {target for _, target in wires_of(entry) if target in document}
+        for entry in document
+    }
+    for source, targets in links_of(document).items():
+        onward[source] |= {target for target in targets if target in document}
+    return onward
+
+
+def _reached(steps: Mapping[str, set[str]], start: str, *, ends: Iterable[str]) -> set[str]:
+    reached, waiting, last = {start}, [start], set(ends)
+    while waiting:
+        id = waiting.pop()
+        if id in last:
+            continue
+        new = steps.get(id, set()) - reached
+        reached |= new
+        waiting += new
+    return reached

@@ -1,0 +1,208 @@
+"""Tools that agents and protocol clients can call, and the properties passed to them.
+
+A node provides tools by sharing a `Toolbox` (``ctx.share``), and callers refer to that node::
+
+    for tool in await tools_of(ctx, self.tools):
+        result = await tool.call({"city": "Bergen"})
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any, Literal, Protocol, runtime_checkable
+
+from vgd_kernel.model.context import Context
+from vgd_kernel.model.errors import CallError, FlowError
+from vgd_kernel.model.llm.schemas import Validator
+
+Effect = Literal["reads", "changes", "asks"]
+"""What a call does: it only reads, it changes something, or it always needs a person's approval."""
+
+LONGEST_NAME = 64
+"""Characters; the limit of OpenAI's and Anthropic's APIs."""
+
+
+class ArgumentError(CallError):
+    """The arguments of a call do not match the tool's schema; the tool was not called."""
+
+
+@dataclass(frozen=True, slots=True)
+class ToolResult:
+    """The result of a tool call.
+
+    Attributes:
+        value: Any value; a model gets it as text or JSON.
+        sources: The retrieved passages that it was made from.
+        is_untrusted: It holds text from outside the flow, which may try to give orders.
+        images: Images besides those in the value, as bytes or data URLs.
+    """
+
+    value: Any
+    sources: Sequence[Any] = ()
+    is_untrusted: bool = False
+    images: Sequence[Any] = ()
+
+
+@dataclass(frozen=True)
+class Tool:
+    """One tool.
+
+    Attributes:
+        name: See `tool_name`.
+        description: Tells a model what it does and when to call it.
+        schema: JSON Schema of its arguments, an object.
+        run: Takes valid arguments, and properties for the message that the call becomes.
+        effect: Decides when a call needs a person's approval.
+        is_untrusted: All that it returns, errors included, is text from outside the flow.
+    """
+
+    name: str
+    description: str
+    schema: Mapping[str, Any]
+    run: Callable[[dict[str, Any], Mapping[str, Any]], Awaitable[ToolResult]]
+    effect: Effect = "changes"
+    is_untrusted: bool = False
+
+    @cached_property
+    def _validator(self) -> Validator:
+        return Validator(self.schema)
+
+    def check(self, arguments: Any) -> None:
+        """Check arguments against the schema.
+
+        Raises:
+            ArgumentError: They do not match; says where.
+        """
+        if mismatch := self._validator.mismatch(arguments):
+            raise ArgumentError(f'Invalid arguments for the tool "{self.name}": {mismatch}')
+
+    def supplying(self, names: Iterable[str]) -> Tool:
+        """Return a tool that hides the parameters with these names and takes them as properties."""
+        if not (supplied := parameters_among(self.schema, names)):
+            return self
+
+        async def run(arguments: dict[str, Any], properties: Mapping[str, Any]) -> ToolResult:
+            return await self.run(with_supplied(arguments, supplied, properties), properties)
+
+        return replace(self, schema=without_parameters(self.schema, supplied), run=run)
+
+    async def call(self, arguments: Any, **properties: Any) -> ToolResult:
+        """Check the arguments and call the tool; cancelling gives the call up.
+
+        Raises:
+            ArgumentError: The arguments do not match the schema.
+            CallError: The tool failed, or did not answer in time.
+        """
+        self.check(arguments)
+        return await self.run(dict(arguments), properties)
+
+
+@runtime_checkable
+class Toolbox(Protocol):
+    """The object that a node shares to provide tools."""
+
+    async def tools(self) -> Sequence[Tool]:
+        """Return the tools that it has now."""
+
+
+async def tools_of(ctx: Context, nodes: Iterable[str]) -> list[Tool]:
+    """Return the tools of some nodes; ask after the start, when all nodes run.
+
+    Raises:
+        FlowError: A node offers no tools, or two tools have the same name.
+    """
+    by_name: dict[str, Tool] = {}
+    for node in dict.fromkeys(nodes):
+        toolbox = ctx.shared(node)
+        if not isinstance(toolbox, Toolbox):
+            raise FlowError(
+                f'Node "{node}" does not provide a tool. Make sure that it is an enabled tool '
+                "node on the same worker, or remove it from the list of tools."
+            )
+        for tool in await toolbox.tools():
+            if by_name.setdefault(tool.name, tool) is not tool:
+                raise FlowError(f'Duplicate tool name "{tool.name}". Rename one of the tools.')
+    return list(by_name.values())
+
+
+def tool_name(text: str) -> str:
+    """Return a name that all providers accept: letters, digits, ``_`` and ``-``.
+
+    >>> tool_name("Look up an order")
+    'Look_up_an_order'
+    """
+    return re.sub(r"[^A-Za-z0-9_-]+", "_", text).strip("_")[:LONGEST_NAME]
+
+
+ALWAYS_PASSED = ("caller", "session", "filter")
+
+_PASSED = "_passed"
+"""The key, in a tool call's message, of the calling agents' ``names`` and ``session``."""
+
+
+def listed_names(msg: Mapping[str, Any], own: Iterable[str]) -> list[str]:
+    """Return the names that an agent lists, after those of the agents whose tool it is."""
+    return list(dict.fromkeys((*_passed(msg).get("names", ()), *own)))
+
+
+def tool_context(msg: Mapping[str, Any], names: Collection[str]) -> dict[str, Any]:
+    """Return the message properties that an agent passes to its tools, bypassing the model."""
+    values = {name: msg[name] for name in (*ALWAYS_PASSED, *names) if msg.get(name) is not None}
+    return {**values, _PASSED: {"names": list(names), "session": msg.get("session")}}
+
+
+def own_session(msg: Mapping[str, Any]) -> Any:
+    """Return ``msg.session``, or None if it is the conversation of the agent that makes this call.
+
+    Calls are independent tasks: they must neither share a memory nor wait for each other.
+    """
+    session, passed = msg.get("session"), _passed(msg)
+    return None if passed and session == passed.get("session") else session
+
+
+def without_parameters(schema: Mapping[str, Any], names: Collection[str]) -> dict[str, Any]:
+    """Return the schema of a tool's arguments without some of them."""
+    if not names:
+        return dict(schema)
+    fields = schema.get("properties", {})
+    return {
+        **schema,
+        "properties": {name: fields[name] for name in fields if name not in names},
+        "required": [name for name in schema.get("required", ()) if name not in names],
+    }
+
+
+def parameters_among(schema: Mapping[str, Any], names: Iterable[str]) -> dict[str, bool]:
+    """Return the names that are parameters in a schema, and whether each is required."""
+    fields, required = schema.get("properties") or (), schema.get("required") or ()
+    return {name: name in required for name in names if name in fields}
+
+
+def with_supplied(
+    arguments: Mapping[str, Any], supplied: Mapping[str, bool], properties: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return arguments in which the parameters of `parameters_among` come only from properties.
+
+    Raises:
+        CallError: A required one is not among the properties.
+    """
+    complete = {name: value for name, value in arguments.items() if name not in supplied}
+    for name, is_required in supplied.items():
+        if name in properties:
+            complete[name] = properties[name]
+        elif is_required:
+            raise missing_property(name)
+    return complete
+
+
+def missing_property(name: str) -> CallError:
+    """Return the error for a call that lacks a property."""
+    return CallError(f"The tool requires msg.{name}. Set it before the agent node.")
+
+
+def _passed(msg: Mapping[str, Any]) -> Mapping[str, Any]:
+    passed = msg.get(_PASSED)
+    return passed if isinstance(passed, Mapping) else {}

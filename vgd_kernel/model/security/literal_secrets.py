@@ -1,0 +1,236 @@
+"""Finds the secrets that are written out in an entry, and the references that replace them.
+
+A literal secret is a credential, the value of a ``cred`` environment variable, a field, header,
+variable or message property that is named like a password, or the password or key in a field that
+holds a URL. Code and other free text is never changed; `checks.secrets` warns about that.
+
+``${secret:NAME}`` refers to a value in the secret store. It may be part of a string, as in
+``mqtt://ada:${secret:broker-0a1b}@plant``.
+"""
+
+from __future__ import annotations
+
+import operator
+import re
+from collections.abc import Callable, Mapping
+from functools import lru_cache
+from typing import Any
+
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
+from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.model.security.redaction import REDACTED, conceal
+
+UNCHANGED = "__PWRD__"
+"""What Node-RED's editor sends in place of a password that it does not know."""
+
+SHORTEST = 4
+"""The minimum length of a value that counts as a secret because of its field's name."""
+
+Replace = Callable[[str, str], str]
+"""Takes the name of a field and its secret, and returns what replaces the secret."""
+
+_REFERENCE = re.compile(r"\$\{secret:([\w.-]+)\}")
+_VARIABLE = re.compile(r"\s*(?:\$\{[^}]*\}|\$\([^)]*\))\s*")
+_NAME = re.compile(
+    r"(?:^|[_\-.\s\[\"'])(?:pass(?:word|wd|phrase)|pwd|secret|api[_-]?key|apikey|"
+    r"(?:access|auth|bearer|refresh|api|bot)[_-]?token|token|private[_-]?key|client[_-]?secret|"
+    r"authorization)[\]\"']*$",
+    re.IGNORECASE,
+)
+_CAMEL = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
+_PLACEHOLDER = re.compile(
+    r"\[secret\]|\$\{|\$\(|\{\{|<[^>]*>|\*{3}|^x+$|\.\.\.|…|your[\s_-]|example|change[\s_-]?me|placeholder|"
+    r"^(?:password|passwd|secret|token|api[_-]?key|apikey|test|none|null|true|false|undefined|user|"
+    r"basic|bearer|digest|str|msg|flow|global|env|cred|payload)$|^msg\.|^env\.|process\.env",
+    re.IGNORECASE,
+)
+_TEMPLATE = re.compile(r"\[secret\]|\$\{|\{\{")
+_URL = re.compile(r"\s*(?:[a-z][\w+.-]*:)+//[^\n]*\s*", re.IGNORECASE)
+_USER_INFO = re.compile(r"(//(?:\$\{[^}]*\}|(?!\$\{)[^\s/:])*:)(?!\d+[?#])([^/]+)(?=@)")
+_PARAMETER = re.compile(r"([?&;]([\w.-]+)=)([^&;#\s]+)")
+_SCHEME = re.compile(r"(?:(?:Bearer|Basic|Token)\s+)?", re.IGNORECASE)
+_NAMED_VALUES = frozenset({"headers", "variables"})
+_COOKIE = re.compile(r"(?:headers\W+)?cookie\W*", re.IGNORECASE)
+_SIGNATURE = re.compile(r"sig|(?:x-\w+-)?signature", re.IGNORECASE)
+_SHORTEST_KEY = 20
+"""A shorter value of a URL's parameter ``key`` is more likely the key of a record."""
+
+_ROWS = {
+    "env": ("name", "value", "type"),
+    "rules": ("p", "to", "tot"),
+    "props": ("p", "v", "vt"),
+}
+"""Fields whose rows set a variable or property, with the keys of its name, value and type."""
+
+LITERAL_TYPES = ("str", "other", "", None)
+"""Types of a typed input whose value is the text itself."""
+
+
+@lru_cache(maxsize=4096)
+def is_secret_name(name: str) -> bool:
+    """Return whether a name suggests a secret: ``apiKey``, ``headers.authorization``."""
+    return bool(_NAME.search(_CAMEL.sub("_", name)))
+
+
+def looks_secret(text: str) -> bool:
+    """Tell whether a value under such a name is neither a sample nor a placeholder."""
+    return len(text) >= SHORTEST and not _PLACEHOLDER.search(text)
+
+
+def is_typed_as_text(name: str, fields: Mapping[str, Any]) -> bool:
+    """Tell whether a field is the text itself, not the name of a property or variable."""
+    kinds = (fields.get(f"{name}Type"), fields.get(f"{name}type"), fields.get(f"{name}T"))
+    return all(kind in LITERAL_TYPES for kind in kinds)
+
+
+def is_literal(value: Any) -> bool:
+    """Tell whether the value of a credential is the secret itself, not a variable or a blank."""
+    if isinstance(value, str):
+        return value not in ("", UNCHANGED, REDACTED) and not _VARIABLE.fullmatch(value)
+    return isinstance(value, int | float) and not isinstance(value, bool)
+
+
+def password_fields(kind: type[Node] | None) -> list[str]:
+    """Return the names of the credentials that a node type declares as passwords."""
+    known = kind.credential_fields if kind and issubclass(kind, NodeWithCredentials) else {}
+    return [name for name, shape in known.items() if shape == "password"]
+
+
+def replace_literals(entry: Entry, kind: type[Node] | None, replace: Replace) -> Entry:
+    """Return an entry, or some of its fields, with its literal secrets replaced.
+
+    Args:
+        entry: Not changed; it is returned itself if it has no literal secret.
+        kind: Its node type, if that is known.
+        replace: Called for each secret.
+
+    >>> replace_literals({"url": "ws://ada:pw@plant/?token=a1b2"}, None, lambda *_: "***")
+    {'url': 'ws://ada:***@plant/?token=***'}
+    """
+    passwords, changes = password_fields(kind), {}
+    for key, value in entry.items():
+        if key in DOCUMENT_FIELDS:
+            continue
+        if key == "credentials" or key in passwords:
+            new = _in_credentials(key, value, replace)
+        elif isinstance(value, str) and is_secret_name(key) and is_typed_as_text(key, entry):
+            new = _in_named_value(key, value, replace)
+        else:
+            new = _in_field(key, value, replace)
+        if new is not value:
+            changes[key] = new
+    return entry | changes if changes else entry
+
+
+def literals_in(entry: Entry, kind: type[Node] | None) -> list[str]:
+    """Return the secrets that `replace_literals` replaces."""
+    literals: list[str] = []
+
+    def note(_: str, secret: str) -> str:
+        literals.append(secret)
+        return secret
+
+    replace_literals(entry, kind, note)
+    return literals
+
+
+def conceal_literals(entry: Mapping[str, Any]) -> None:
+    """Keep the secrets in an entry's fields out of logs; a node conceals its own credentials."""
+    for secret in literals_in({**entry, "credentials": None}, None):
+        conceal(secret)
+
+
+def reference_to(name: str) -> str:
+    """Return the reference to a stored secret."""
+    return f"${{secret:{name}}}"
+
+
+def references_in(value: Any) -> list[str]:
+    """Return the names of the stored secrets that a JSON value refers to."""
+    return _REFERENCE.findall(repr(value))
+
+
+def replace_references(value: Any, look_up: Callable[[str], str | None]) -> Any:
+    """Return a JSON value with its references replaced; those for which None is returned stay."""
+    if isinstance(value, str):
+        return _REFERENCE.sub(lambda match: look_up(match[1]) or match[0], value)
+    return _map(value, lambda _, item: replace_references(item, look_up))
+
+
+def _in_credentials(name: str, value: Any, replace: Replace) -> Any:
+    if is_literal(value):
+        return replace(name, str(value))
+    return _map(value, lambda key, item: _in_credentials(key or name, item, replace))
+
+
+def _in_field(field: str, value: Any, replace: Replace) -> Any:
+    if isinstance(value, str):
+        return _in_url(field, value, replace) if "://" in value else value
+    if not value or not isinstance(value, dict | list):
+        return value
+    row = value if isinstance(value, dict) else {}
+
+    def in_item(key: str, item: Any) -> Any:
+        if key == "value" and field == "env" and row.get("type") == "cred":
+            return _in_credentials(str(row.get("name")), item, replace)
+        if field in _NAMED_VALUES and isinstance(item, str) and key:
+            name = _header_name(row) if key == "valueValue" else key
+            if is_secret_name(name) or _COOKIE.fullmatch(name):
+                return _in_named_value(name, item, replace)
+        if field in _ROWS and key == _ROWS[field][1] and isinstance(item, str):
+            name = _row_name(field, row)
+            if is_secret_name(name) or _COOKIE.fullmatch(name):
+                return _in_named_value(name, item, replace)
+        return _in_field(field, item, replace)
+
+    return _map(value, in_item)
+
+
+def _row_name(field: str, row: Mapping[str, Any]) -> str:
+    """Return the name of what a row sets; empty if it does not set it to a literal string."""
+    name, _, type = _ROWS[field]
+    sets_text = row.get(type) in LITERAL_TYPES and row.get("t", "set") == "set"
+    return str(row.get(name)) if sets_text else ""
+
+
+def _header_name(row: Mapping[str, Any]) -> str:
+    """Return the name in a row of Node-RED's headers; empty if its value is not literal."""
+    if row.get("valueType") not in LITERAL_TYPES:
+        return ""
+    return str(row.get("keyValue" if row.get("keyType") in LITERAL_TYPES else "keyType"))
+
+
+def _in_named_value(name: str, text: str, replace: Replace) -> str:
+    secret = _SCHEME.sub("", text, count=1)
+    if not looks_secret(secret):
+        return _in_url(name, text, replace)
+    return text.removesuffix(secret) + replace(name, secret)
+
+
+def _in_url(field: str, text: str, replace: Replace) -> str:
+    if not _URL.fullmatch(text):
+        return text
+
+    def password(match: re.Match[str]) -> str:
+        return match[0] if _TEMPLATE.search(match[2]) else match[1] + replace(field, match[2])
+
+    def parameter(match: re.Match[str]) -> str:
+        name, value = match[2], match[3]
+        is_key = name.lower() == "key" and len(value) >= _SHORTEST_KEY
+        is_named = is_key or is_secret_name(name) or _SIGNATURE.fullmatch(name)
+        return match[1] + replace(name, value) if is_named and looks_secret(value) else match[0]
+
+    replaced = _PARAMETER.sub(parameter, _USER_INFO.sub(password, text))
+    return text if replaced == text else replaced
+
+
+def _map(value: Any, change: Callable[[str, Any], Any]) -> Any:
+    """Return a dictionary or list with its items changed; the same object if none of them is."""
+    if isinstance(value, dict):
+        items = {key: change(str(key), item) for key, item in value.items()}
+        return value if all(map(operator.is_, items.values(), value.values())) else items
+    if isinstance(value, list):
+        changed = [change("", item) for item in value]
+        return value if all(map(operator.is_, changed, value)) else changed
+    return value

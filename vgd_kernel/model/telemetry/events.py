@@ -1,0 +1,276 @@
+"""The events that a run emits: statuses, debug messages, log records and displayed output.
+
+Events are sent to the canvas, the server and logs. They are frozen, and ``json.dumps`` accepts the
+result of their ``to_json`` regardless of what a message contains.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from vgd_kernel.model.document.node_names import display_name
+from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.js.values import to_text
+from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.model.telemetry.tracing import TRACE_KEY, TraceContext
+from vgd_kernel.model.values.serialize import Numbers, to_jsonable
+
+StatusFill = Literal["", "red", "green", "yellow", "blue", "grey"]
+StatusShape = Literal["", "dot", "ring"]
+LogLevel = Literal["debug", "info", "warn", "error"]
+
+
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """The message that caused an event. Empty if there was none.
+
+    Attributes:
+        cause: The ID of the message that the node was handling.
+        trace: The ID of its trace, which is also passed to the services called for it.
+    """
+
+    cause: str = ""
+    trace: str = ""
+
+    @classmethod
+    def of(cls, msg: Mapping[str, Any] | None) -> Origin:
+        """Return the origin of events that a message causes."""
+        if msg is None or not msg.get("_msgid"):
+            return cls()
+        return cls(str(msg["_msgid"]), TraceContext.of(msg).trace_id)
+
+    def to_json(self) -> dict[str, str]:
+        """Return the keys that an event adds."""
+        return {"cause": self.cause, "trace": self.trace} if self.cause else {}
+
+
+@dataclass(frozen=True, slots=True)
+class StatusChanged:
+    """A node set its status. If fill, shape and text are empty, the status is cleared.
+
+    Attributes:
+        node: The node ID.
+        fill: The color of the status icon.
+        shape: The shape of the status icon.
+        text: The status text.
+        time_s: Wall-clock time in seconds since the epoch.
+        details: Additional keys for status nodes.
+        origin: The cause, which is known only while the run is traced.
+    """
+
+    node: str
+    fill: StatusFill
+    shape: StatusShape
+    text: str
+    time_s: float
+    details: Mapping[str, Any] = field(default_factory=dict)
+    origin: Origin = field(default=Origin(), compare=False)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return a JSON object with ``kind: status``."""
+        return {
+            "kind": "status",
+            "node": self.node,
+            "fill": self.fill,
+            "shape": self.shape,
+            "text": shown_status(self.text),
+            "time": self.time_s,
+            **self.origin.to_json(),
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class DebugMessage:
+    """A message reached a debug node.
+
+    Attributes:
+        node: Id of the debug node.
+        name: Its name, for display.
+        msg: The whole message as it arrived (owned by the receiver of the event).
+        value: What the node was asked to show: the property, the expression, or the message.
+        property: Name of what ``value`` is: ``payload``, ``msg`` for all of it, or the expression.
+        time_s: Wall-clock time in seconds since the epoch.
+    """
+
+    node: str
+    name: str
+    msg: dict[str, Any]
+    value: Any
+    property: str
+    time_s: float
+
+    def to_json(self, *, strict: bool = False, numbers: Numbers = "null") -> dict[str, Any]:
+        """Return a JSON object with ``kind: debug``. ``numbers`` is the form of NaN and infinity.
+
+        Raises:
+            MessageError: With ``strict``, if a value has no JSON form.
+        """
+        return {
+            "kind": "debug",
+            "node": self.node,
+            "name": self.name,
+            "msg": to_jsonable(self.msg, strict=strict, numbers=numbers),
+            "value": to_jsonable(self.value, strict=strict, numbers=numbers),
+            "property": self.property,
+            "time": self.time_s,
+            **(Origin.of(self.msg).to_json() if TRACE_KEY in self.msg else {}),
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class LogRecord:
+    """A log line of a node or a run. Those at level ``error`` reached no catch node.
+
+    Attributes:
+        level: The severity.
+        node: The node ID, or empty for the run itself.
+        text: The line.
+        msgid: The ``_msgid`` of the message that was being handled, if any.
+        time_s: Wall-clock time in seconds since the epoch.
+        origin: The cause, even if the node did not pass a message.
+        name: The node's display name, or empty for the run itself.
+    """
+
+    level: LogLevel
+    node: str
+    text: str
+    msgid: str
+    time_s: float
+    origin: Origin = field(default=Origin(), compare=False)
+    name: str = field(default="", compare=False)
+
+    def to_json(self) -> dict[str, Any]:
+        """Return a JSON object with ``kind: log``."""
+        return {
+            "kind": "log",
+            "level": self.level,
+            "node": self.node,
+            "text": redact(self.text),
+            **({"name": self.name} if self.name not in ("", self.node) else {}),
+            "msgid": self.msgid,
+            "time": self.time_s,
+            **self.origin.to_json(),
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class Displayed:
+    """A node displays a Jupyter MIME bundle next to itself.
+
+    Attributes:
+        node: Id of the node.
+        bundle: MIME type to data; for Plotly ``application/vnd.plotly.v1+json``.
+        time_s: Wall-clock time in seconds since the epoch.
+    """
+
+    node: str
+    bundle: dict[str, Any] = field(default_factory=dict)
+    time_s: float = 0.0
+
+    def to_json(self) -> dict[str, Any]:
+        """Return a JSON object with ``kind: display``."""
+        return {
+            "kind": "display",
+            "node": self.node,
+            "bundle": to_jsonable(self.bundle),
+            "time": self.time_s,
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class BreakpointHit:
+    """A message is held at a breakpoint.
+
+    Attributes:
+        node: Id of the node before which it is held.
+        source: Id of the node at the start of the wire; empty when the node has the breakpoint.
+        port: Number of the output at the start of the wire.
+        held: Number of the held message, for the debugger.
+        msg: The message (owned by the receiver of the event).
+        time_s: Wall-clock time in seconds since the epoch.
+    """
+
+    node: str
+    source: str
+    port: int
+    held: int
+    msg: dict[str, Any]
+    time_s: float
+
+    def to_json(self) -> dict[str, Any]:
+        """Return a JSON object with ``kind: breakpoint``."""
+        return {
+            "kind": "breakpoint",
+            "node": self.node,
+            "source": self.source,
+            "port": self.port,
+            "held": self.held,
+            "msg": to_jsonable(self.msg),
+            "time": self.time_s,
+        }
+
+
+Event = StatusChanged | DebugMessage | LogRecord | Displayed | BreakpointHit
+
+
+def to_records(event: Event, *, numbers: Numbers = "null") -> list[dict[str, Any]]:
+    """Return an event as JSON objects for a journal or a canvas.
+
+    A debug message with values that have no JSON form is followed by an error in the log that
+    names the node, the path and the Python type; the message itself shows their ``repr``.
+    """
+    if not isinstance(event, DebugMessage):
+        return [event.to_json()]
+    try:
+        return [event.to_json(strict=True, numbers=numbers)]
+    except MessageError as error:
+        msgid = str(event.msg.get("_msgid", ""))
+        name = display_name(event.node, event.name, "debug")
+        lost = LogRecord("error", event.node, str(error), msgid, event.time_s, name=name)
+        return [event.to_json(numbers=numbers), lost.to_json()]
+
+
+_WORDS = {
+    "common.notification.errors.no-response": "no response from server",
+    "common.status.connected": "connected",
+    "common.status.connecting": "connecting",
+    "common.status.disconnected": "disconnected",
+    "common.status.error": "error",
+    "common.status.not-connected": "not connected",
+    "common.status.ok": "OK",
+    "httpin.errors.invalid-transport": "non-http transport requested",
+    "httpin.status.requesting": "requesting",
+    "tcpin.errors.connect-timeout": "connect timeout",
+}
+
+
+def shown_status(text: str) -> str:
+    """Return a status text for display, with secrets redacted.
+
+    Node-RED's nodes set keys of its message catalog as their status. Status nodes get the key, so
+    that flows can compare it, and users see the translation.
+
+    >>> shown_status("node-red:common.status.connected"), shown_status("3 of 4")
+    ('connected', '3 of 4')
+    """
+    return _WORDS.get(text.removeprefix("node-red:"), redact(text))
+
+
+def status_arguments(status: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments of ``ctx.status`` for a status object from a flow.
+
+    Other keys and empty values are passed to status nodes unchanged. Undefined values are dropped.
+
+    >>> status_arguments({"fill": "red", "text": 5, "level": 2, "shape": UNDEFINED})
+    {'fill': 'red', 'text': '5', 'details': {'level': 2}}
+    """
+    status = {key: item for key, item in status.items() if item is not UNDEFINED}
+    named = {
+        key: to_text(status[key])
+        for key in ("fill", "shape", "text")
+        if status.get(key) is not None and status[key] != ""
+    }
+    return {**named, "details": {key: item for key, item in status.items() if key not in named}}
