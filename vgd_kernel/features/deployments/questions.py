@@ -78,7 +78,7 @@ def _counts(run: Run, rows: Mapping[str, Any], crossed: Collection[str]) -> dict
         )
         if plan.config is not None and not is_inner:
             counts["messages"] += row["sent" if plan.config.is_source() else "received"]
-        if plan.builtin_type == SHIFT:  # what it has not passed on is the canary's
+        if plan.builtin_type == SHIFT:  # the messages that it did not pass on went to the canary
             counts["messages"] -= row["received"] - row["sent"]
         counts["errors"] += row["errors"]
         counts[f"received:{id}"] = row["received"]

@@ -816,7 +816,7 @@ def _no_group(name: str) -> str:
 
 
 def _folder_note(root: Path, before: Origin, after: Origin) -> str:
-    """Return what to tell the user if a revision changes the folder; empty otherwise."""
+    """Return a warning if a revision changes the folder; otherwise an empty string."""
     old, new = root / before.folder, root / after.folder
     if old == new:
         return ""

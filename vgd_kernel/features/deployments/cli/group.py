@@ -1,4 +1,4 @@
-"""``vgd group list|set|forget``: the devices of a deployment that runs on each of them."""
+"""``vgd group list|set|forget``: manage the devices of a deployment made with ``--each``."""
 
 from __future__ import annotations
 

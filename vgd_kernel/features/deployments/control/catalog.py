@@ -205,7 +205,7 @@ class Catalog:
         )
 
     def warnings(self, name: str) -> list[str]:
-        """Return the conflicts of a deployment with itself and with the others that are to run."""
+        """Return a deployment's MQTT conflicts with itself and with other running ones."""
         clients = {
             other: spec.mqtt_clients
             for other, spec in self._specs.items()

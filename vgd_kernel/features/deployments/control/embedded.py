@@ -52,7 +52,7 @@ MAX_PAUSE_S = 30.0
 TTL_MARGIN_S = 30.0
 
 EXIT_LIMIT_S = 0.25
-"""How long to wait for the exit code of a worker that has ended."""
+"""How long to wait for the exit code of a lost worker."""
 
 MAX_LOG_BYTES = 5_000_000
 """A worker's log is truncated at startup if it is larger than this."""
@@ -98,7 +98,7 @@ class EmbeddedCluster:
         self._may_spawn = asyncio.Event()  # set when the scheduler is up, or on close
         self._pids: dict[str, int] = {}
         self._children: dict[str, list[Process]] = {}  # by name: the last one and its successor
-        self._names: set[str] = set()  # of the workers that are to run
+        self._names: set[str] = set()  # of the workers that should run
         self._max_workers: int | None = None
         self._attempts: Counter[str] = Counter()  # starts since a worker was last ready
         self._failures: dict[str, str] = {}  # of the workers that keep exiting as they start
@@ -314,7 +314,7 @@ class EmbeddedCluster:
             send_signal(card.pid, KILL)
 
     async def exit_code(self, card: WorkerCard) -> int | None:
-        """Return the exit code of a worker that has just ended; None if it is not known."""
+        """Return the exit code of a worker that has just exited; None if it is unknown."""
         child = next((c for c in self._children.get(card.name, ()) if c.pid == card.pid), None)
         if child is None:
             return None

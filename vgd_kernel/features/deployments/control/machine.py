@@ -611,7 +611,7 @@ class PlacementMachine:
         effects: list[Effect] = [FollowOn(card.address, id, epoch)] if epoch == copy.epoch else []
         effects.append(Show(item.name, item.about(copy, f"found running on {card.name}")))
         if copy.device and epoch == copy.epoch:
-            return effects  # `_tend` updates it
+            return effects  # `_sync_instances` updates it
         if (copy.runs, epoch) != (item.revision, copy.epoch) or self._pinning.is_outdated(copy):
             effects += (self._update if epoch == copy.epoch else self._start)(
                 item, copy, card.address

@@ -40,14 +40,14 @@ class _Record:
 
     Attributes:
         times: When it was a candidate.
-        charges: When it was the only one.
+        charges: When it was the only candidate.
         period_s: The shortest time between two of its losses.
         rank: Among the replicas of a lost worker, those with the highest rank are the candidates.
-        group: Replicas with the same number are isolated together; 0: it is not isolated.
-        is_waiting: It does not share a worker with replicas outside its group yet.
-        is_tested: No worker was lost without it, for twice that period, before it came back.
-        is_unexplained: Nobody was charged for its last loss.
-        is_pardoned: It had failed, and its neighbors kept losing workers without it.
+        group: Replicas with the same number are isolated together; 0 if it is not isolated.
+        is_waiting: It may not share a worker with replicas outside its group yet.
+        is_tested: No worker was lost while it was held back for twice that period.
+        is_unexplained: No replica was charged for its last loss.
+        is_pardoned: It had failed, but its neighbors kept losing workers without it.
     """
 
     times: list[float] = field(default_factory=list)

@@ -70,10 +70,10 @@ class Ports:
         """Create the object without opening a port.
 
         Args:
-            settings: The address and port to prefer.
+            settings: The preferred address and port.
             folder: The server's state folder.
-            root: The folder that it serves.
-            holders: Records who has which port.
+            root: The server's root folder.
+            holders: The registry of the processes that hold ports.
             is_space: Other spaces of a hub share the machine.
         """
         self.settings = settings
@@ -120,7 +120,7 @@ class Ports:
         return self._main is not None
 
     async def find_front(self) -> Holder | None:
-        """Return the ``vgd serve`` that is to forward requests, unless they have their own port."""
+        """Return the ``vgd serve`` that should forward requests, unless the port differs."""
         holder = await asyncio.to_thread(self._holders.front_of, self._root)
         if holder and self.is_configured and self.settings.http_port not in (0, holder.port):
             return None

@@ -132,7 +132,7 @@ class Row:
 
 
 def qualified_prefix(deployment: str) -> str:
-    """Return the path below which all routes of a deployment answer."""
+    """Return the path prefix at which all routes of a deployment are served."""
     return f"/@{deployment}"
 
 
@@ -153,7 +153,7 @@ class RouteTable:
         rank = {key: number for number, key in enumerate(order)}
         self.rows = sorted(rows, key=lambda row: rank.get(row.key, len(rank)))
         self._owners: dict[str, Row | None] = {}
-        # As on a single server, apps get what routes leave, and the longest prefix wins.
+        # As on a single server, routes take precedence over apps, and the longest prefix wins.
         self._by_priority = sorted(
             self.rows,
             key=lambda row: (

@@ -1,8 +1,8 @@
-"""The gateway: the one address at which all deployments of a server answer HTTP.
+"""The HTTP gateway, which serves all of a server's deployments at one address.
 
-It has a port of its own, so pages of flows never share an origin with Jupyter. Workers push the
-routes that their replicas serve, and each request goes through a tunnel to one of them. The routes
-in a flow's document count as well while it starts or moves, so that requests wait for it.
+It has a separate port, so pages of flows never share an origin with Jupyter. Workers push the
+routes that their replicas serve, and each request is tunneled to one of them. The routes in a
+flow's document also count while it starts or moves, so that requests wait for it.
 """
 
 from __future__ import annotations
@@ -246,7 +246,7 @@ class Gateway:
         self._update()
 
     def _notify(self, worker: _Worker, ports: Ports) -> None:
-        """Tell a worker which ports to leave to this server, and ask for its routes."""
+        """Send a worker the ports that it must leave to this server, and request its routes."""
         card, is_here = worker.link.card, worker.is_here
         front_port = self._front.holder.port if self._front is not None else 0
         port = front_port or ports.port

@@ -67,7 +67,7 @@ class DeploymentView(RemoteRun):
 
     @property
     def is_shown(self) -> bool:
-        """Whether the canvas shows a deployment that is to run."""
+        """Whether the canvas shows a deployment that should be running."""
         status = self._status or {}
         return self._flow.live is None and status.get("desired") == "running"
 

@@ -140,7 +140,7 @@ class OutcomeHistory:
             raise
 
     def to_json(self, name: str, days: float) -> dict[str, Any]:
-        """Return all revisions of a deployment, and its figures of the last days."""
+        """Return all revisions of a deployment, and its metrics for the last ``days``."""
         self._spend(name)
         return {
             "revisions": [outcome.to_json() for outcome in self.of(name)],
@@ -148,7 +148,7 @@ class OutcomeHistory:
         }
 
     def overview(self, days: float) -> dict[str, Any]:
-        """Return the revisions and figures of all deployments in the last days."""
+        """Return the revisions and metrics of all deployments for the last ``days``."""
         now = self._clock()
         everything = [outcome for outcomes in self._outcomes.values() for outcome in outcomes]
         recent = [o for o in everything if max(o.created, o.ended or 0) >= now - days * DAY_S]

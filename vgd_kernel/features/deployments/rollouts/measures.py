@@ -1,4 +1,4 @@
-"""The statistics of a share and of a latency in two revisions. No I/O, no clock.
+"""Statistical tests that compare rates and latencies of two revisions. No I/O, no clock.
 
 A *score* is the log likelihood ratio of a difference beyond a tolerance, less a penalty for having
 fitted its size, so that its exponential can be read like an e-value. The variance comes from the

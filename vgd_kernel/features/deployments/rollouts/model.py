@@ -99,7 +99,7 @@ class RolloutPlan(BaseModel):
 
     @property
     def splits(self) -> bool:
-        """Whether two revisions are to run side by side."""
+        """Whether the two revisions run side by side."""
         return self.strategy in ("canary", "ab")
 
 

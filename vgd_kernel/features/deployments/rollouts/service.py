@@ -157,16 +157,12 @@ class Rollouts:
         return last_good(outcomes) if outcomes else None
 
     def history(self, name: str, days: float = 30.0) -> dict[str, Any]:
-        """Return the outcome of each revision of a deployment, and its recent metrics.
-
-        Raises:
-            UnknownDeploymentError: There is none.
-        """
+        """Return each revision's outcome and recent metrics; raise for an unknown name."""
         self._catalog.get(name)
         return self._history.to_json(name, days)
 
     def overview(self, days: float = 30.0) -> dict[str, Any]:
-        """Return the revisions and figures of all deployments in the last days."""
+        """Return the revisions and metrics of all deployments for the last ``days``."""
         return self._history.overview(days)
 
     def health(self, name: str) -> dict[str, Any]:

@@ -134,7 +134,7 @@ class RolloutState(BaseModel):
 
     @property
     def is_updated(self) -> bool:
-        """Whether the replicas that had the old revision are to run the new one now."""
+        """Whether the replicas that had the old revision should run the new one now."""
         return self.phase in ("updating", "returning") and not self.goes_back
 
     @property
@@ -146,7 +146,7 @@ class RolloutState(BaseModel):
 
     @property
     def share(self) -> int:
-        """Percentage of the messages that the canary is to get."""
+        """The canary's target percentage of the messages."""
         if not self.sources or self.phase in ("starting", "returning", "over"):
             return 0
         if self.phase in ("handing over", "updating"):
@@ -155,7 +155,7 @@ class RolloutState(BaseModel):
 
     @property
     def timed_ends(self) -> list[str] | None:
-        """Ids of the nodes at which arrivals are to be timed; None when nothing is judged."""
+        """The IDs of the nodes at which to measure latency; None if nothing is evaluated."""
         if self.behavior is None or self.ruling != "judging" or self.held_for:
             return None
         return sorted({id for end in self.behavior.ends for id in (end.old, end.new) if id})

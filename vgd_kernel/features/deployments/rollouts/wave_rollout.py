@@ -342,7 +342,7 @@ def _on_devices(layout: Cut) -> list[Entry]:
 
 
 def staging_of(course: RolloutState | None) -> Staging | None:
-    """Return which devices are to have the newest revision; None without waves."""
+    """Return the devices that should have the newest revision; None without waves."""
     return course.staging if isinstance(course, WaveRollout) else None
 
 

@@ -68,7 +68,7 @@ class OverviewHandler(VGDHandler):
 
     @allowed("deployments:read")
     async def get(self) -> None:
-        """Return the revisions and figures of all deployments in the last days."""
+        """Return the recent revisions and metrics of all deployments."""
         platform = await self.platform()
         self.answer(platform[Deployments].rollouts.overview(_days(self)))
 

@@ -180,7 +180,7 @@ class DeploymentTable:
                 "INSERT INTO deployment (name, revision, desired, owner, created, updated, epoch) "
                 "VALUES (?, ?, 'running', ?, ?, ?, ?) ON CONFLICT (name) DO UPDATE SET "
                 "revision = excluded.revision, desired = 'running', updated = excluded.updated",
-                # the first epoch comes from the clock: a run of a removed namesake is always older
+                # the first epoch is a timestamp, so it exceeds a removed namesake's epochs
                 (name, number, owner, now, now, int(now * 1000)),
             )
             connection.execute(

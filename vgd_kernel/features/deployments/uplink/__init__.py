@@ -1,4 +1,4 @@
-"""The one connection of a device that only dials out.
+"""The single outgoing connection of a device that the server cannot reach.
 
 From the outside in: TCP, through an HTTP proxy if needed (`dialer`); a WebSocket, which a reverse
 proxy can forward; mutual TLS between device and server (both in `carrier`); and streams that either

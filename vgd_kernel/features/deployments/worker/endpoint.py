@@ -96,7 +96,7 @@ class Endpoint:
         self.table_progress: Callable[[], dict[str, Any]] = dict  # for the heartbeat
         self.extra_modules: tuple[str, ...] = ()  # for the planner
         self.operations: dict[str, Callable[[dict[str, Any]], Awaitable[Any]]] = {}  # of features
-        self.expulsion = ""  # why a server has told this worker to exit with an error
+        self.expulsion = ""  # why a server made this worker exit with an error
         self._host = host
         self._on_shutdown = on_shutdown
         self._on_scheduler = on_scheduler

@@ -30,8 +30,8 @@ class HostedWires:
     """The wires of one replica, kept in sync with its wiring.
 
     Attributes:
-        wires: What the run asks for its wires.
-        senders: Names of the workers that may send here, by their keys.
+        wires: The run's wire service.
+        senders: The names of the workers that may send here, by public key.
     """
 
     def __init__(self, exchange: Exchange, copy: str, epoch: int) -> None:

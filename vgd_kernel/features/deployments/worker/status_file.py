@@ -54,7 +54,7 @@ class StatusFile:
 
 
 def read_reports(workers: Path) -> list[Json]:
-    """Return the reports of all homes in a folder, each with ``home`` and ``is_running``."""
+    """Return the status of each data directory, with ``home`` and ``is_running`` added."""
     reports = ((path.parent, _read(path)) for path in sorted(workers.glob(f"*/*/{FILE}")))
     return [
         {**report, "home": str(home), "is_running": _birth(report["pid"]) == report["birth"]}

@@ -282,7 +282,7 @@ async def host_flows(
     """Host flows for the duration of the block; yield the endpoint, which has the card.
 
     Args:
-        options: The result of `settled`.
+        options: The result of `resolve_options`.
         registry: The node types.
         services: The services for runs, by protocol.
         environment: The environment variables that flows see.
@@ -436,7 +436,7 @@ async def exit_when_stuck(limit_s: Callable[[], float]) -> None:
     is_active = True
 
     def arm() -> None:
-        if is_active:  # after the server's own verdict, which says why
+        if is_active:  # later than the server's own timeout, which reports the cause
             faulthandler.dump_traceback_later(limit_s() + 2 * REARM_S, exit=True, file=_STDERR)
 
     if CAN_FORK:  # at its exit, a child would wait for the timer's thread
