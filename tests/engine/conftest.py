@@ -227,5 +227,5 @@ class Stopwatch:
 def stopwatch(monkeypatch: pytest.MonkeyPatch) -> Stopwatch:
     made = Stopwatch()
     for module in ("sampling", "scheduler"):
-        monkeypatch.setattr(f"vgd_kernel.engine.{module}.perf_counter", made.read)
+        monkeypatch.setattr(f"vgd_kernel.engine.scheduling.{module}.perf_counter", made.read)
     return made

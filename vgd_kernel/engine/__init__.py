@@ -1,10 +1,14 @@
 """Runs flows in one process: compile, schedule, route, stop.
 
-run = await start(document, installed())
-run.send("n1", {"payload": 1})
-await run.idle()
-await run.deploy(changed_document, "nodes")
-await run.stop()
+    run = await start(document, installed())
+    run.send("n1", {"payload": 1})
+    await run.idle()
+    await run.deploy(changed_document, "nodes")
+    await run.stop()
+
+`run` assembles the subpackages. Each imports only those before it in this list: `planning`,
+`scheduling`, `delivery`, `reporting`, `state`, `execution`, `debugging`, `lifecycle`,
+`measurement`. The ``folder`` modules give each run its own working directory and Python modules.
 """
 
 from vgd_kernel.engine.lifecycle.deployment import Deployed

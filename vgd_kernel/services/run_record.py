@@ -28,6 +28,10 @@ FOLDER_VARIABLE = "VGD_RUN_FOLDER"
 class RunHistory(Protocol):
     """Stores what each node of a flow does in the folder of a job's run."""
 
+    run_folder: Path
+    facts: dict[str, Any]
+    """Additional keys for the history's index."""
+
     def added_to(self, options: RunOptions) -> RunOptions:
         """Return options with which a run is recorded."""
 

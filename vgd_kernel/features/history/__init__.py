@@ -1,6 +1,6 @@
 """Run history: shows what each node did in a job's run, or with one message of a deployment.
 
-`vgd_kernel.services.history` records, reads and retries. This feature makes that available through
+`jobs.run_history` records, reads and retries. This feature makes that available through
 the REST API, Python and the command line.
 
 - `job_runs`: the histories in the folders of a job's runs, and retries.

@@ -1,7 +1,7 @@
 """The history folders of job runs, and their retention. Every function blocks.
 
 A history is in the folder of its run, so it moves with that, is deleted with it, and is part of
-every backup. `vgd_kernel.services.history` describes its content.
+every backup. `jobs.run_history` describes its content.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The leading server asks its workers and the gossip, and keeps the pictures of one day. This also
 works on a single machine, where no member of the mesh is started. Discovery, gossip and relays are
-in `vgd_kernel.services.mesh`.
+in `deployments.mesh`.
 
 - `survey`: takes the pictures. `drawing`: makes one from all reports.
 - `picture`: the data, and the changes between two pictures. `history`: their SQLite file.
