@@ -19,7 +19,7 @@ from vgd_kernel.features.deployments.device_values import Changes
 from vgd_kernel.features.deployments.replicas import partition_of
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.distribution.partition_map import MAIN
@@ -263,6 +263,42 @@ class MoveHandler(VGDHandler):
         self.answer(deployments.describe(name))
 
 
+class RevisionsHandler(VGDHandler):
+    """``/deployments/{name}/revisions``."""
+
+    @allowed("deployments:read", share="deployment")
+    async def get(self, name: str) -> None:
+        """Return all revisions, oldest first, without their flows."""
+        platform = await self.platform()
+        revisions = await platform[Deployments].revisions(name)
+        self.answer({"revisions": [_describe_revision(revision) for revision in revisions]})
+
+
+class RevisionHandler(VGDHandler):
+    """``/deployments/{name}/revisions/{revision}``."""
+
+    @allowed("deployments:read", share="deployment")
+    async def get(self, name: str, number: str) -> None:
+        """Return one revision with its flow, without secrets even if it awaits its migration."""
+        platform = await self.platform()
+        revision = await platform[Deployments].revision(name, self.path_number("revision", number))
+        table = platform.store[DeploymentTable]
+        flow = await asyncio.to_thread(table.take_out, name, revision.flow)
+        self.answer({**_describe_revision(revision), "flow": flow})
+
+
+def _describe_revision(revision: Revision) -> dict[str, Any]:
+    return {
+        "number": revision.number,
+        "strict": revision.strict,
+        "labels": dict(revision.placement.labels),
+        "environment": sorted(revision.environment),  # names only: values may be secret
+        "owner": revision.owner,
+        "created": revision.created,
+        "nodes": len(revision.flow),
+    }
+
+
 ROUTES = [
     ("/deployments", DeploymentsHandler),
     ("/deployments/{name}", DeploymentHandler),
@@ -273,4 +309,6 @@ ROUTES = [
     ("/deployments/{name}/rollback", RollbackHandler),
     ("/deployments/{name}/move", MoveHandler),
     ("/deployments/{name}/status", StatusHandler),
+    ("/deployments/{name}/revisions", RevisionsHandler),
+    ("/deployments/{name}/revisions/{revision}", RevisionHandler),
 ]

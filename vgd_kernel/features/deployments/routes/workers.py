@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
+import time
+
+from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
 from vgd_kernel.features.audit.extension import Watch
 from vgd_kernel.features.deployments.service import Deployments
+from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
+from vgd_kernel.services.security.authority import Authority
+from vgd_kernel.services.security.certificates import to_pem
 
 
 class WorkersHandler(VGDHandler):
@@ -37,4 +44,98 @@ class DrainHandler(VGDHandler):
 
 
 WATCHES = [("worker", Watch)]
-ROUTES = [("/workers", WorkersHandler), ("/workers/{name}/drain", DrainHandler)]
+
+
+MAX_BATCH = 1000
+
+
+class SigningBody(Body):
+    """Certificate signing requests as PEM, by worker name."""
+
+    requests: dict[str, str] = Field(min_length=1, max_length=MAX_BATCH)
+
+
+class RevokingBody(Body):
+    """Names of workers."""
+
+    workers: list[str] = Field(min_length=1, max_length=MAX_BATCH)
+
+
+class _AuthorityHandler(VGDHandler):
+    async def authority(self) -> Authority:
+        trust = (await self.platform())[Deployments].controller.trust
+        if trust is None or trust.authority is None:
+            raise PlatformError(
+                "This server has no certificate authority. Run `vgd ca init` on its machine, and "
+                "restart it."
+            )
+        return trust.authority
+
+
+class CertificatesHandler(_AuthorityHandler):
+    """``/worker-certificates``."""
+
+    @allowed("workers:read")
+    async def get(self) -> None:
+        """Return the authority, its revocation list, and the workers with a valid certificate."""
+        self.answer(await asyncio.to_thread(_describe, await self.authority()))
+
+    @allowed("servers:change")  # a worker is handed the secrets of the flows that it runs
+    async def post(self) -> None:
+        """Sign the requests; the private keys stay with the caller."""
+        requests = self.body(SigningBody).requests
+        certificates = await asyncio.to_thread(_sign, await self.authority(), requests)
+        self.answer({"certificates": certificates}, 201)
+
+
+class RevocationHandler(_AuthorityHandler):
+    """``/worker-certificates/revoke``."""
+
+    @allowed("servers:change")
+    async def post(self) -> None:
+        """Revoke all certificates of these workers; names without one are skipped."""
+        names = self.body(RevokingBody).workers
+        self.answer({"revoked": await asyncio.to_thread(_revoke, await self.authority(), names)})
+
+
+def _valid_workers(authority: Authority) -> set[str]:
+    now_s = time.time()
+    return {e.name for e in authority.issued() if e.role == "worker" and e.state(now_s) == "valid"}
+
+
+def _describe(authority: Authority) -> dict[str, object]:
+    return {
+        "authority": to_pem(authority.certificate).decode(),
+        "revoked": authority.revoked.decode(),
+        "workers": sorted(_valid_workers(authority)),
+    }
+
+
+def _sign(authority: Authority, requests: dict[str, str]) -> dict[str, str]:
+    # revocation goes by name: a worker named like the server would take the server with it
+    if taken := {e.name for e in authority.issued() if e.role != "worker"} & set(requests):
+        raise FlowError(f"{min(taken)!r} is the name of a server or a client. Use a worker's name.")
+    certificates = {}
+    for name, request in requests.items():
+        try:
+            certificates[name] = authority.sign(request.encode(), name, "worker").decode()
+        except VgdError as error:
+            raise FlowError(f"Invalid request for {name[:63]!r}: {error}") from None
+    authority.wait_until_shared()
+    return certificates
+
+
+def _revoke(authority: Authority, names: list[str]) -> list[str]:
+    revoked = sorted(_valid_workers(authority).intersection(names))
+    for name in revoked:
+        authority.revoke(name)
+    authority.wait_until_shared()
+    return revoked
+
+
+ROUTES = [
+    ("/workers", WorkersHandler),
+    ("/workers/{name}/drain", DrainHandler),
+    ("/worker-certificates", CertificatesHandler),
+    ("/worker-certificates/revoke", RevocationHandler),
+]
