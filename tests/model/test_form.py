@@ -4,8 +4,8 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model import Node, NodeSpec
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.form import apply_form, hint
-from vgd_kernel.model.palette import describe
 from vgd_kernel.model.registry import installed
 
 SCHEMA = {

@@ -10,7 +10,7 @@ import pytest
 from vgd_kernel import Flow
 from vgd_kernel import node as vgd_node
 from vgd_kernel.model import function_node, installed
-from vgd_kernel.model.palette import describe
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.python import signatures
 from vgd_kernel.model.registry import node_classes
 from vgd_kernel.testing import run_node

@@ -7,7 +7,7 @@ import pytest
 
 from vgd_kernel.model import installed
 from vgd_kernel.model.catalog.labels import node_label
-from vgd_kernel.model.palette import describe
+from vgd_kernel.model.catalog.palette import describe
 
 FILE = Path(__file__).parents[1] / "web/fixtures/labels.json"
 SHARED = json.loads(FILE.read_text("utf-8"))

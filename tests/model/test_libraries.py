@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from vgd_kernel.model.libraries import import_in_background
+from vgd_kernel.model.python.libraries import import_in_background
 
 STARTED = """
 import os, threading

@@ -19,8 +19,8 @@ from vgd_kernel.model import (
     text_field,
     typed_field,
 )
+from vgd_kernel.model.catalog.palette import describe, palette
 from vgd_kernel.model.errors import NodeConfigError, PlatformError
-from vgd_kernel.model.palette import describe, palette
 from vgd_kernel.model.registry import node_classes
 
 

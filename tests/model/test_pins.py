@@ -4,7 +4,7 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.model.document.cases import FlowCase
-from vgd_kernel.model.pins import pins_of, with_pins
+from vgd_kernel.model.document.pins import pins_of, with_pins
 from vgd_kernel.testing import run_case
 
 

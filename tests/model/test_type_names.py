@@ -25,8 +25,8 @@ from vgd_kernel.features.jobs.running.orders import Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.tables.nodes.forecast import Forecast
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
+from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
-from vgd_kernel.model.palette import palette
 from vgd_kernel.model.registry import NodePackages, builtin_packages, has_type
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.model.security.confinement_rules import refused_nodes

@@ -12,8 +12,8 @@ import pytest
 
 import vgd_kernel.nodes
 from vgd_kernel.model import Node, installed
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.node import DOCUMENT_FIELDS
-from vgd_kernel.model.palette import describe
 from vgd_kernel.model.registry import builtin_packages
 
 ICON_TABLE = Path(__file__).parents[2] / "labextension/src/canvas/icons.tsx"

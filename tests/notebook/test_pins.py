@@ -15,8 +15,8 @@ from kernels import kernel_manager
 from nbclient import NotebookClient
 
 from vgd_kernel import Flow, equipment
+from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.pins import pins_of
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.pins import read_pin
 

@@ -16,7 +16,7 @@ from typing import Literal, NamedTuple
 from packaging.requirements import Requirement
 
 from vgd_kernel.feature import features, part_names
-from vgd_kernel.model.libraries import install_command, known_remedy
+from vgd_kernel.model.python.libraries import install_command, known_remedy
 from vgd_kernel.model.registry import installed
 
 NAME = "doctor"

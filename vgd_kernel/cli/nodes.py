@@ -9,7 +9,7 @@ import sys
 from vgd_kernel.app import types_for
 from vgd_kernel.model import UNDEFINED, FlowDocument
 from vgd_kernel.model.builder.names import resolve_type
-from vgd_kernel.model.palette import describe
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.registry import Registry
 
 NAME = "nodes"

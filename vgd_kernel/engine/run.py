@@ -66,12 +66,12 @@ from vgd_kernel.model.errors import (
     UnknownNodeError,
 )
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.hooks import Hook, installed_hooks
 from vgd_kernel.model.message import GIVEN_KEY, Message
 from vgd_kernel.model.python.environment import Installation
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.runtime.context_stores import ContextBackend
 from vgd_kernel.model.runtime.folders import FlowFolder
+from vgd_kernel.model.runtime.hooks import Hook, installed_hooks
 from vgd_kernel.model.security.confinement import TRUSTED, Policy
 from vgd_kernel.model.telemetry.events import Event, LogRecord, StatusChanged
 from vgd_kernel.model.telemetry.faults import Fault
@@ -89,7 +89,7 @@ class Run:
     Attributes:
         id: The unique ID of this run.
         options: The options that it was started with.
-        hooks: Functions that see each message in transit; see `vgd_kernel.model.hooks`.
+        hooks: Functions that see each message in transit; see `vgd_kernel.model.runtime.hooks`.
         debugger: Breakpoints and stepping.
         tracer: Records the paths of sampled messages.
         burst_end: Finds the last messages of a burst.
@@ -734,7 +734,7 @@ class RunOptions:
         most_queued: The queue limit of all flows together. Above it, the fullest flow's messages
             are dropped, and its node with the longest queue fails.
         lineage: The number of recent message IDs whose origin is remembered (`Run.lineage`).
-        hooks: Hook functions by ``NAME`` or ``NAME.LABEL``; see `vgd_kernel.model.hooks`.
+        hooks: Hook functions by ``NAME`` or ``NAME.LABEL``; see `vgd_kernel.model.runtime.hooks`.
         clock: A virtual clock for tests; defaults to the loop's clock.
         seed: The seed for IDs and random numbers; None makes them unpredictable.
         context_stores: The backend of each store (None for memory); defaults to one memory store.

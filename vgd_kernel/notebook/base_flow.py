@@ -27,10 +27,10 @@ from vgd_kernel.model.convert.svg import draw
 from vgd_kernel.model.convert.to_notebook import notebook_of
 from vgd_kernel.model.document.layout import FIRST_X, FIRST_Y, STEP_X, STEP_Y
 from vgd_kernel.model.document.partial_runs import Part, part_of
+from vgd_kernel.model.document.pins import pins_of, without_pin
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError, Problem, UnknownNodeError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.pins import pins_of, without_pin
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables, without_snapshots

@@ -6,7 +6,7 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.palette import palette
+from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.notebook.desk import Desk
 from vgd_kernel.notebook.widget import FlowWidget
 

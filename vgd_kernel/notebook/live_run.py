@@ -27,9 +27,9 @@ from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.document.partial_runs import Part, nodes_of, starts_of
+from vgd_kernel.model.document.pins import Pinned, PinReader, fires_on, pins_of, with_pins
 from vgd_kernel.model.errors import FlowError, MessageError, UnknownNodeError
 from vgd_kernel.model.message import as_given
-from vgd_kernel.model.pins import Pinned, PinReader, fires_on, pins_of, with_pins
 from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord

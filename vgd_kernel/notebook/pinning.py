@@ -16,7 +16,7 @@ import traceback
 from pathlib import PurePath
 
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.pins import pins_of, truncation_of, without_pins
+from vgd_kernel.model.document.pins import pins_of, truncation_of, without_pins
 from vgd_kernel.model.registry import has_role
 from vgd_kernel.settings import whole_environment
 

@@ -1,4 +1,4 @@
-"""The output of a node as the pin that a flow file holds, and back; see `vgd_kernel.model.pins`."""
+"""The output of a node as the pin that a flow file holds, and back; see `vgd_kernel.model.document.pins`."""
 
 from __future__ import annotations
 
@@ -9,9 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
-from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.message import SENDER, Message
-from vgd_kernel.model.pins import (
+from vgd_kernel.model.document.pins import (
     FORMAT,
     MAX_STORED_BYTES,
     Pin,
@@ -19,6 +17,8 @@ from vgd_kernel.model.pins import (
     is_per_call,
     truncation_of,
 )
+from vgd_kernel.model.errors import FlowError, MessageError
+from vgd_kernel.model.message import SENDER, Message
 from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.services import lossless
 

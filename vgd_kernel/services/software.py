@@ -12,8 +12,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from importlib import metadata
 from typing import Any
 
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.palette import describe
 from vgd_kernel.model.registry import installed
 
 VERSION = metadata.version("visualgriddev")

@@ -12,8 +12,8 @@ import zlib
 from typing import Any
 
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
+from vgd_kernel.model.document.pins import MAX_STORED_BYTES
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.pins import MAX_STORED_BYTES
 from vgd_kernel.model.runtime.notebook_variables import snapshot_prefix
 from vgd_kernel.services import lossless
 from vgd_kernel.services.pins import MAX_VALUE_BYTES

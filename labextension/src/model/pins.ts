@@ -1,4 +1,4 @@
-/** Messages pinned to a node (`vgd_kernel/model/pins.py`), and test cases kept with a tab. */
+/** Messages pinned to a node (`vgd_kernel/model/document/pins.py`), and test cases kept with a tab. */
 
 import { isObject, isTab, textOf, type Entry, type Json, type JsonObject } from './entry.js';
 import type { FlowWriter } from './flow.js';

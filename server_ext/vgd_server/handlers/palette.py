@@ -7,9 +7,9 @@ from collections.abc import Iterable
 from os.path import isdir
 from pathlib import Path
 
+from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.palette import palette
 from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.services.confinement.config import Place
 from vgd_server.access import allowed

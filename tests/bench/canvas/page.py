@@ -12,7 +12,7 @@ from playwright.sync_api import Browser, Page, Route
 
 from canvas.flows import large_flow
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.palette import palette
+from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.notebook.ysync import FlowSync
 
 HERE = Path(__file__).parent

@@ -16,8 +16,8 @@ from websockets.sync.client import ClientConnection, connect
 from vgd_kernel.app import secret_store
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import installed
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.net.http import HttpServer
-from vgd_kernel.model.palette import describe
 from vgd_kernel.notebook.flow import Flow
 
 LIMIT_S = 40.0

@@ -6,10 +6,10 @@ import pytest
 
 from vgd_kernel.features.community.installed import installation
 from vgd_kernel.model.catalog.labels import node_label
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.checks.validation import check
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.palette import describe
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.services.nodejs.executable import NoNodeJsError, find_nodejs
 

@@ -3,8 +3,8 @@
 import pytest
 
 from vgd_kernel.model import ByField, installed
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.catalog.port_types import resolve
-from vgd_kernel.model.palette import describe
 
 
 def inject(kind, *targets):

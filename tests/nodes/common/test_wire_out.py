@@ -3,9 +3,9 @@
 import pytest
 
 from vgd_kernel.model import installed
+from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.distribution.wires import Wires
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.palette import palette
 from vgd_kernel.nodes.common.wire_out import WireOutNode
 from vgd_kernel.testing import FakeContext
 

@@ -23,8 +23,8 @@ from vgd_kernel.features.tables.plan.planner import LazyPlanner
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.document.history_limits import HistoryLimits, history_limits
+from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.pins import pins_of
 from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.services.pins import read_pin

@@ -12,8 +12,8 @@ from vgd_kernel import Flow
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, SUFFIX, attribute_name, method_of_type
 from vgd_kernel.model.builder.signatures import OPTIONS
+from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.convert.svg import draw
-from vgd_kernel.model.palette import palette
 from vgd_kernel.notebook.node_methods import signature_in, signature_text
 
 

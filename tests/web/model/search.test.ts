@@ -10,7 +10,7 @@ import { ranked } from '../../../labextension/src/model/ranking.js';
 
 const DESCRIBE = `import json
 from vgd_kernel.model import installed
-from vgd_kernel.model.palette import palette
+from vgd_kernel.model.catalog.palette import palette
 print(json.dumps(palette(installed())))`;
 
 const PALETTE = parsePalette(

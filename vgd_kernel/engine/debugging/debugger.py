@@ -20,8 +20,8 @@ from vgd_kernel.engine.scheduling.ports import Inbox
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.errors import ExpressionError, UnknownNodeError
-from vgd_kernel.model.hooks import ReceiveEvent, SendEvent
 from vgd_kernel.model.message import UNDEFINED, Message, clone
+from vgd_kernel.model.runtime.hooks import ReceiveEvent, SendEvent
 from vgd_kernel.model.telemetry.events import BreakpointHit
 from vgd_kernel.model.values.expressions import Language, compile_expression
 

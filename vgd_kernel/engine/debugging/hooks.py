@@ -1,7 +1,8 @@
 """Registers a run's message hooks and calls them in order.
 
-See `vgd_kernel.model.hooks` for the API. The hot path never checks for hooks: `Interception` is
-installed in ports and inputs when the first hook is added, and removed with the last.
+See `vgd_kernel.model.runtime.hooks` for the API. The hot path never checks for hooks:
+`Interception` is installed in ports and inputs when the first hook is added, and removed with the
+last.
 """
 
 from __future__ import annotations
@@ -12,8 +13,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.hooks import HOOKS, Hook
 from vgd_kernel.model.python.signatures import read_signature
+from vgd_kernel.model.runtime.hooks import HOOKS, Hook
 
 Then = Callable[[], None]
 Failed = Callable[[str | BaseException], None]

@@ -37,9 +37,9 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.expand import STATUS_TYPE
 from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
 from vgd_kernel.model.js.inspection import inspect
-from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.python.environment import Installation, python_sources
+from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.runtime.pipeline import Pipeline
 from vgd_kernel.model.security.confinement import TRUSTED, Policy

@@ -9,9 +9,9 @@ from typing import Any
 
 from vgd_kernel.features.assistants.editing import Editor
 from vgd_kernel.features.assistants.privacy import PRIVATE_FIELDS, Privacy
+from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.palette import palette
 from vgd_kernel.model.registry import Registry
 
 _LAYOUT = frozenset({"x", "y", "w", "h", "l", "style"})

@@ -9,13 +9,13 @@ from typing import Any
 from vgd_kernel.features.assistants.privacy import PRIVATE_FIELDS, Privacy
 from vgd_kernel.model.builder.defaults import first_tab, free_position, new_tab, start_behind
 from vgd_kernel.model.builder.names import resolve_type
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.document.layout import STEP_X, is_placed
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
-from vgd_kernel.model.palette import describe
 from vgd_kernel.model.registry import Registry, has_type
 from vgd_kernel.model.security.confinement import SANDBOX_TYPE
 from vgd_kernel.model.security.literal_secrets import literals_in, references_in

@@ -98,7 +98,7 @@ def _json(value: Any) -> str:
 # The prompt lists all node types by name, and describes those that are likely to be needed.
 
 NodeType = Mapping[str, Any]
-"""An item of `vgd_kernel.model.palette.palette`."""
+"""An item of `vgd_kernel.model.catalog.palette.palette`."""
 
 COMMON = ("filter rows", "add column", "group rows", "sort rows", "select columns")
 """Described in the part of the prompt that never changes, which model servers cache."""

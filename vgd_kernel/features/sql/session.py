@@ -17,7 +17,7 @@ from vgd_kernel.features.sql.model import BulkError, Database, SqlError, read_on
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, parse_script, summed_columns
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.libraries import import_failure
+from vgd_kernel.model.python.libraries import import_failure
 
 ResultT = TypeVar("ResultT")
 

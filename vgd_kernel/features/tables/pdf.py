@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.libraries import is_image
+from vgd_kernel.model.python.libraries import is_image
 from vgd_kernel.system.host import is_root
 from vgd_kernel.system.process import TimeoutExpired, last_lines, run
 

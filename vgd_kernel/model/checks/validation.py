@@ -28,13 +28,13 @@ from vgd_kernel.model.checks.view import View
 from vgd_kernel.model.distribution.placement import check_placements
 from vgd_kernel.model.document.cases import check_cases
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, bad_instance
+from vgd_kernel.model.document.pins import check_pins
 from vgd_kernel.model.document.queue_limits import check_limits
 from vgd_kernel.model.document.wiring import is_structural, wires_of
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, Problem, field_problem
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.node import FindService, Node
-from vgd_kernel.model.pins import check_pins
+from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.registry import Registry
 
 REST_RUNS = "The node is skipped and the rest of the flow runs"

@@ -12,8 +12,8 @@ from vgd_kernel.model.builder.calls import Call, OutputRef, call_of
 from vgd_kernel.model.builder.defaults import first_tab, free_id, new_tab
 from vgd_kernel.model.builder.names import methods, snake_case
 from vgd_kernel.model.builder.symbols import call_code, chain_code, is_keyword_argument, literal
+from vgd_kernel.model.document.pins import without_pins
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.pins import without_pins
 from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.model.revisions.difference import same
 

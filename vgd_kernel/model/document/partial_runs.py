@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 
+from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.document.wiring import links_of, wires_of
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.pins import pins_of
 
 Part = Literal["this", "from", "to"]
 """The node alone, with its downstream nodes, or with its upstream nodes."""

@@ -35,8 +35,8 @@ from vgd_kernel.model.js.jsonata_rewriting import (
 from vgd_kernel.model.js.jsonata_selectors import LEGACY, Evaluate, compile_selector
 from vgd_kernel.model.js.moments import Moment, MomentLibrary
 from vgd_kernel.model.js.values import to_json_text
-from vgd_kernel.model.libraries import load_on_lasting_thread
 from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.python.libraries import load_on_lasting_thread
 from vgd_kernel.model.values.table_values import native_value
 
 TIMEOUT_MS = 5_000

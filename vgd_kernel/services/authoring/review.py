@@ -14,9 +14,9 @@ from importlib.metadata import Distribution, PackageNotFoundError, files
 from pathlib import Path
 
 from vgd_kernel.model import Node
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.errors import Severity
 from vgd_kernel.model.node import DOCUMENT_FIELDS
-from vgd_kernel.model.palette import describe
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import GROUP
 

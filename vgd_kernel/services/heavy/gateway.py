@@ -11,7 +11,7 @@ import contextlib
 from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.libraries import import_failure
+from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.system.tls_errors import isolate_tls_errors
 
 MARK = "gateway+"

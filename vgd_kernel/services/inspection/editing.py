@@ -15,8 +15,8 @@ from vgd_kernel.model.convert.python_script import python_script
 from vgd_kernel.model.convert.svg import draw
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.node import Node
+from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.runtime.folders import folder_of
 from vgd_kernel.model.security.confinement import TRUSTED, Policy

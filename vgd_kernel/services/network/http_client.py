@@ -16,9 +16,9 @@ from urllib.parse import quote, urljoin, urlsplit
 
 from vgd_kernel.model.errors import RequestError
 from vgd_kernel.model.js.system_errors import certificate_fault
-from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.net.http import HttpAnswer, HttpCall, MessageSocket, SocketCall
 from vgd_kernel.model.net.tls import relax_x509_checks
+from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
 from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.network.requests import read_headers

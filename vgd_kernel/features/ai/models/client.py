@@ -35,9 +35,9 @@ from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.features.ai.models.turns import outgoing
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.libraries import import_failure
 from vgd_kernel.model.llm.schemas import Validator
 from vgd_kernel.model.llm.tools import Tool
+from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.model.runtime.circuits import Attempt, CircuitOpenError, Circuits
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import guard_of

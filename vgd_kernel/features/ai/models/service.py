@@ -11,7 +11,7 @@ from vgd_kernel.features.ai.models.failures import explain
 from vgd_kernel.features.ai.models.providers import CONNECT_S, NO_KEY, completed
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.libraries import import_failure
+from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import guard_of
 

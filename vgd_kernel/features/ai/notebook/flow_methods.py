@@ -12,8 +12,8 @@ from vgd_kernel.model import Node
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
-from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.node import DOCUMENT_FIELDS
+from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.node_ref import NodeLike

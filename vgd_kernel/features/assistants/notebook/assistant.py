@@ -20,9 +20,9 @@ from vgd_kernel.features.assistants.privacy import Privacy
 from vgd_kernel.features.tables.inspection.previews import TablePreviews
 from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.model import installed
+from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.pins import pins_of
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.security.literal_secrets import is_secret_name

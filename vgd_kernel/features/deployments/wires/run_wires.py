@@ -44,9 +44,9 @@ from vgd_kernel.model.context import Send
 from vgd_kernel.model.distribution.partitions import Crossing
 from vgd_kernel.model.distribution.wires import OnError, PoisonError, Wires
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.libraries import install_command
 from vgd_kernel.model.message import SENDER, Message, clone
 from vgd_kernel.model.net.mqtt import MqttConnector
+from vgd_kernel.model.python.libraries import install_command
 from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.model.telemetry.tracing import TRACE_KEY
 from vgd_kernel.services.parcels import Incomplete

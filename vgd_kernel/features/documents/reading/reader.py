@@ -16,7 +16,7 @@ from vgd_kernel.features.documents.reading import pages, tables, text_formats
 from vgd_kernel.features.documents.reading.context import ReadContext
 from vgd_kernel.features.documents.reading.notation import write_scripts
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.libraries import install_command
+from vgd_kernel.model.python.libraries import install_command
 from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.model.security.guard import NO_GUARD, Guard
 from vgd_kernel.model.values.well_formed import well_formed

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
+from vgd_kernel.model.document.pins import without_pin
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.node import BUILTIN_MODULES, Node, config_references
-from vgd_kernel.model.pins import without_pin
 from vgd_kernel.model.python.environment import declarations, python_sources
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.security.secret_stripping import without_secrets

@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.engine.node_recorder import shortened
+from vgd_kernel.model.document.pins import is_per_call
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.pins import is_per_call
 from vgd_kernel.model.security.redaction import REDACTED, redact
 from vgd_kernel.model.telemetry.tracing import TRACE_KEY
 from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred

@@ -283,7 +283,7 @@ async def _keep_platform(
 ) -> None:
     """Keep the process of jobs and deployments running, where Jupyter Server is installed."""
     if importlib.util.find_spec("jupyter_server") is None:
-        from vgd_kernel.model.libraries import install_command
+        from vgd_kernel.model.python.libraries import install_command
 
         logging.getLogger(__name__).info(
             "Jupyter Server is not installed, so flows can run but jobs and deployments cannot. "

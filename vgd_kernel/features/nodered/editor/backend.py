@@ -19,9 +19,9 @@ from vgd_kernel.features.nodered.editor.viewer import REFS_PER_PROCESS, Viewer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.runtime import DeployKind
 from vgd_kernel.features.tables.inspection.previews import TablePreviews
+from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.palette import palette
 from vgd_kernel.model.runtime.folders import FlowFolder, folder_of
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.access import Access, Subject

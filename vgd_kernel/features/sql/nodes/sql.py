@@ -48,10 +48,10 @@ from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import FlowError, MessageError, VgdError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.libraries import import_failure
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.python.code_analysis import database_access, quoted_paths
+from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.model.runtime.buffering import derived_id
 from vgd_kernel.model.runtime.circuits import Circuits
 from vgd_kernel.model.runtime.folders import Input, absolute_file, folder_of, inputs_named

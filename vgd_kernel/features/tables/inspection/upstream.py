@@ -12,10 +12,10 @@ from vgd_kernel.engine import Run
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview, Previews
 from vgd_kernel.model.catalog.labels import node_label
+from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.libraries import need_libraries
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.pins import pins_of
+from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.model.security.confinement_rules import check_allowed

@@ -28,7 +28,7 @@ from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.libraries import import_in_background
+from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.reuse import reuse_of
 from vgd_kernel.model.values.deferred import is_deferred
 

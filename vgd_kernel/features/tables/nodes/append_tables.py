@@ -13,8 +13,8 @@ from vgd_kernel.features.tables.nodes.join_tables import LONG_WAIT_S, MAX_WAITIN
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import QueueFullError
-from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.platform_context import platform
 
 

@@ -30,7 +30,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import NumberText, PathText, Text, field, number, tolerant
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.libraries import import_in_background
+from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.values import paths
 from vgd_kernel.model.values.table_values import native_rows
 

@@ -31,8 +31,8 @@ from vgd_kernel.model import Context, Label, Message, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError, QueueFullError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.units.times import zone_name
 

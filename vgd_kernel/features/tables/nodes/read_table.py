@@ -36,9 +36,9 @@ from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_fi
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.node import FiresOn
+from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.folders import Input, inputs_named
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.runtime.reuse import Reuse, reuse_of

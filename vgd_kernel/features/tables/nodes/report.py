@@ -31,8 +31,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, FlowError, VgdError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.libraries import import_in_background
 from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.folders import default_file
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import Reach
