@@ -122,7 +122,7 @@ class Topics:
         assert self._broker is not None
         return broker_options(self._broker, str(self._store.folder))
 
-    # -- what the client tells -----------------------------------------------------------------
+    # -- MQTT client callbacks -----------------------------------------------------------------
 
     def _handle(self, take: Callable[[], None], acknowledge: Callable[[], None]) -> None:
         self._current = None

@@ -236,7 +236,7 @@ class JobValidator:
         return [] if is_read else [warning]
 
     def values(
-        self, job: Job, given: Mapping[str, Any], source: Path | None = None
+        self, job: Job, arguments: Mapping[str, Any], source: Path | None = None
     ) -> dict[str, Any]:
         """Convert values to the parameter types of a job's target, or of ``source``.
 
@@ -245,7 +245,7 @@ class JobValidator:
         """
         try:
             path = source or self.path(job.target)
-            values = typed_values(path, given)
+            values = typed_values(path, arguments)
             return stored_parameters(self._secrets, path, values) if self._secrets else values
         except TargetError as error:
             raise FieldError(("target", str(error))) from None

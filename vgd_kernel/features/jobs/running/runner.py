@@ -58,7 +58,7 @@ class Runner:
     """The `JobRunner` of the platform.
 
     Attributes:
-        on_going: Called for each run that starts.
+        on_start: Called for each run that starts.
         give: Adds its secrets to a flow that is sent to a worker.
         cache: The cache for building Python environments; without it, each run builds its own.
     """

@@ -51,7 +51,7 @@ def read_parameters(target: Path) -> dict[str, Parameter] | None:
 
 
 def typed_values(target: Path, arguments: Mapping[str, Any]) -> dict[str, Any]:
-    """Return given values in the types that the parameters of a notebook or a flow have.
+    """Convert values to the parameter types of a notebook or a flow.
 
     A notebook gets values of other names, too, as with papermill: see `undeclared`.
 
