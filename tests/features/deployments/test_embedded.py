@@ -44,10 +44,10 @@ async def test_other_machines_are_let_in_only_by_a_server_with_an_identity(tmp_p
 ANNOUNCER = """
 import os, sys, time
 from pathlib import Path
-from vgd_kernel.features.deployments.card_file import leave_card
+from vgd_kernel.features.deployments.card_file import write_card
 from vgd_kernel.services.cluster.card import WorkerCard
 folder = Path(sys.argv[sys.argv.index("--scratch") + 1])
-leave_card(folder, WorkerCard("local-1", "127.0.0.1", 1, 2, "t", pid=os.getpid()))
+write_card(folder, WorkerCard("local-1", "127.0.0.1", 1, 2, "t", pid=os.getpid()))
 time.sleep(60)
 """
 
