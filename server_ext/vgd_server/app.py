@@ -23,7 +23,7 @@ from vgd_kernel.settings import (
     read_settings,
     whole_environment,
 )
-from vgd_kernel.system.tls_errors import isolate_tls_errors
+from vgd_kernel.system.patches import isolate_tls_errors
 from vgd_server.file_intake import FileIntake
 from vgd_server.forwarding import Forwarder
 from vgd_server.headless_app import HeadlessApp

@@ -13,7 +13,7 @@ pytestmark = [
 
 INTROSPECTION_TESTS = """
     model/test_cell_names.py model/test_jsonata_python_values.py notebook/test_needed_code.py
-    nodes/function/test_python.py system/test_tls_errors.py
+    nodes/function/test_python.py system/test_patches.py
 """
 
 

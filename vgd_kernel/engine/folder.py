@@ -17,13 +17,11 @@ run: a path that exists only there is still used, with a warning.
 from __future__ import annotations
 
 import asyncio
-import builtins
 import contextlib
 import copy
 import functools
 import glob
 import inspect
-import io
 import logging
 import os
 import pickle
@@ -33,10 +31,10 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Self, TypeVar, cast
 
-from vgd_kernel.engine.folder_modules import FolderModules, refresh_shared
+from vgd_kernel.engine.folder_modules import FolderModules, RunFinder, refresh_shared
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.runtime.folders import NO_FOLDER, Access, CallableT, current
-from vgd_kernel.system import posix, thread_directory
+from vgd_kernel.system import patches, posix, thread_directory
 from vgd_kernel.system.host import HAS_PROCFS
 
 ResultT = TypeVar("ResultT")
@@ -98,6 +96,7 @@ class RunFolder:
         self.notices: dict[str, Problem] = {}
         self.is_used = False
         self._was_missing = False
+        self._is_held = False
         self.on_warning: Callable[[str], None] | None = None
         self.label = ""
         self.mark: Callable[[str], None] | None = None
@@ -138,6 +137,7 @@ class RunFolder:
 
     def hold(self) -> None:
         """Keep track of the folders until `close`, so that a run survives ``mv`` in a shell."""
+        self._is_held = True
         for place in (self.path, *self.former) if HAS_PROCFS else ():
             with contextlib.suppress(OSError):
                 self._descriptors[place] = os.open(place, posix.O_PATH | posix.O_DIRECTORY)
@@ -293,14 +293,17 @@ class RunFolder:
     @contextlib.contextmanager
     def entered(self) -> Iterator[None]:
         """See `FlowFolder`."""
-        self.prepare_code()
         state = self._enter()
         try:
+            self.prepare_code()
             yield
         finally:
             self._leave(*state)
 
     def _enter(self) -> tuple[Any, str, str]:
+        patches.runs.acquire()
+        if not self._is_held:  # no run keeps the patches in place, as in a preview
+            self.prepare_code()
         outer, before = current.folder, thread_directory.directory()
         current.folder = self
         if self.mark is not None:
@@ -314,6 +317,7 @@ class RunFolder:
 
     def _leave(self, outer: Any, before: str, inside: str) -> None:
         current.folder = outer
+        patches.runs.release()
         if self.mark is not None:
             self.mark(getattr(outer, "label", ""))
         now = thread_directory.directory()
@@ -338,12 +342,14 @@ class RunFolder:
         return _Steps(work, self)
 
     def prepare_code(self) -> None:
-        """Get the process ready for code that opens files by itself."""
+        """Apply the patches for code that opens files or imports modules by itself."""
         is_enterable = self.is_enterable
         if self.former or not is_enterable:
-            _redirect_open()
+            patches.runs.apply(patches.redirected_open, _path_to_open)
         if not is_enterable:
-            _refuse_relative_paths()
+            patches.runs.apply(patches.audit_hook, _refuse_relative_paths)
+        if self.modules is not None:
+            patches.runs.apply(patches.import_finder, RunFinder)
 
     def path_to_open(self, name: str, mode: str) -> str:
         """Return the path that `open` is to use for a name."""
@@ -362,8 +368,10 @@ class RunFolder:
         if self._is_shared:
             return {}
         if self.modules is None:
+            with patches.runs:
+                self.prepare_code()  # first for `open`, which the run's built-ins copy
+                self.modules = FolderModules([self.path, *self.former], self.warn, self.check_age)
             self.prepare_code()
-            self.modules = FolderModules([self.path, *self.former], self.warn, self.check_age)
         return {"__builtins__": self.modules.builtins}
 
     def check_age(self, file: Path, modified_s: float) -> Problem | None:
@@ -397,6 +405,7 @@ class RunFolder:
 
     def close(self) -> None:
         """Release the run's modules and folders."""
+        self._is_held = False
         while self._descriptors:
             os.close(self._descriptors.popitem()[1])
         if self.modules is not None:
@@ -549,7 +558,8 @@ class _Executor(ThreadPoolExecutor):
             current.folder = folder
             try:
                 if isinstance(folder, RunFolder):
-                    return folder.marked(functools.partial(fn, *args, **kwargs))
+                    with patches.runs:  # the call may outlive its run
+                        return folder.marked(functools.partial(fn, *args, **kwargs))
                 return fn(*args, **kwargs)
             finally:
                 current.folder = NO_FOLDER
@@ -557,44 +567,26 @@ class _Executor(ThreadPoolExecutor):
         return super().submit(call)
 
 
-@functools.cache
-def _redirect_open() -> None:
-    """Let `open` find the current run's files where its working directory alone does not."""
-    original = io.open
-
-    def open_in_folder(file: Any, mode: str = "r", *arguments: Any, **named: Any) -> Any:
-        folder = current.folder
-        is_path = isinstance(file, str | os.PathLike) and not named.get("opener")
-        if isinstance(folder, RunFolder) and is_path and isinstance(name := os.fspath(file), str):
-            path = name if os.path.isabs(name) else folder.path_to_open(name, mode)
-            file = file if path == name else path
-        return original(file, mode, *arguments, **named)
-
-    # like the built-in function, a partial does not become a method in a class
-    replacement = functools.update_wrapper(functools.partial(open_in_folder), original)
-    builtins.open = io.open = replacement
+def _path_to_open(name: str, mode: str) -> str:
+    folder = current.folder
+    return folder.path_to_open(name, mode) if isinstance(folder, RunFolder) else name
 
 
 _DIR_FD_AT = {"os.mkdir": 2, "os.remove": 1, "os.rmdir": 1, "os.rename": 2}
 _AUDITED = frozenset({"os.listdir", "os.scandir", "sqlite3.connect", *_DIR_FD_AT})
 
 
-@functools.cache
-def _refuse_relative_paths() -> None:
+def _refuse_relative_paths(event: str, arguments: tuple[Any, ...]) -> None:
     """Refuse file operations of runs that would use the process's working directory."""
-
-    def audit(event: str, arguments: tuple[Any, ...]) -> None:
-        if event not in _AUDITED or not isinstance(folder := current.folder, RunFolder):
-            return
-        path = os.curdir if arguments[0] is None else arguments[0]
-        has_descriptor = event in _DIR_FD_AT and arguments[_DIR_FD_AT[event]] != -1
-        if has_descriptor or not isinstance(path, str | Path) or folder.is_enterable:
-            return
-        if not os.path.isabs(path) and not str(path).startswith((":memory:", "file:")) and path:
-            raise PermissionError(
-                f"{event} cannot use the relative path {str(path)!r}: this system has no "
-                "per-thread working directory, so the path would not be resolved from the flow's "
-                f"folder {folder.path}. Use node.folder / PATH, or run the node in a process."
-            )
-
-    sys.addaudithook(audit)
+    if event not in _AUDITED or not isinstance(folder := current.folder, RunFolder):
+        return
+    path = os.curdir if arguments[0] is None else arguments[0]
+    has_descriptor = event in _DIR_FD_AT and arguments[_DIR_FD_AT[event]] != -1
+    if has_descriptor or not isinstance(path, str | Path) or folder.is_enterable:
+        return
+    if not os.path.isabs(path) and not str(path).startswith((":memory:", "file:")) and path:
+        raise PermissionError(
+            f"{event} cannot use the relative path {str(path)!r}: this system has no "
+            "per-thread working directory, so the path would not be resolved from the flow's "
+            f"folder {folder.path}. Use node.folder / PATH, or run the node in a process."
+        )

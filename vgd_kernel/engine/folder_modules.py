@@ -64,8 +64,6 @@ class FolderModules:
         self._loading: set[str] = set()
         self._stamps: dict[Path, tuple[int, int] | None] = {}
         self.builtins = {**vars(builtins), "__import__": self._import}
-        if _Finder not in sys.meta_path:
-            sys.meta_path.insert(0, _Finder)
         for former in folders[1:]:  # a notebook may have imported its own module of the same name
             for name in _imported_from(former):
                 if any(_stamp_of(folders[0] / (name.partition(".")[0] + s)) for s in ("", ".py")):
@@ -112,7 +110,7 @@ class FolderModules:
 
     def _is_installed(self, name: str) -> bool:
         others = [entry for entry in sys.path if entry and Path(entry) not in self._folders]
-        finders = (each for each in sys.meta_path if each not in (_Finder, machinery.PathFinder))
+        finders = (each for each in sys.meta_path if each not in (RunFinder, machinery.PathFinder))
         return machinery.PathFinder.find_spec(name, others) is not None or any(
             finder.find_spec(name, None) for finder in finders if hasattr(finder, "find_spec")
         )
@@ -282,7 +280,7 @@ def _import_for_process(name: str) -> None:
             raise
 
 
-class _Finder:
+class RunFinder:
     """Lets the import system find the current run's modules, for `importlib.import_module`."""
 
     @classmethod

@@ -21,6 +21,7 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.python.environment import Installation
 from vgd_kernel.model.runtime.folders import Input
 from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.system import patches
 
 ResultT = TypeVar("ResultT")
 
@@ -34,6 +35,7 @@ class FolderUse:
         self._reported: set[str] = set()
         self._folder = folder
         self._entered: RunFolder | None = None
+        self._holds_patches = False
         self._warn = warn
         self._loop = asyncio.get_running_loop()
         self._thread = threading.current_thread()
@@ -56,6 +58,9 @@ class FolderUse:
 
     def take(self, plan: Plan, own: Installation | None = None) -> None:
         """Get ready for the nodes of a plan, before they start."""
+        if not self._holds_patches:
+            self._holds_patches = True
+            patches.runs.acquire()
         folder = self._folder
         if folder is None:
             return
@@ -141,9 +146,12 @@ class FolderUse:
         return work if self._entered is None else self._entered.stepping(work)
 
     def close(self) -> None:
-        """Release what the run has imported."""
+        """Release the run's modules and patches."""
         if self._folder is not None:
             self._folder.close()
+        if self._holds_patches:
+            self._holds_patches = False
+            patches.runs.release()
 
 
 def _locate_outputs(folder: RunFolder, plan: Plan) -> None:

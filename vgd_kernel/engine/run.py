@@ -810,6 +810,7 @@ async def start(
         if options.strict:
             refuse(plan.problems, strict=True)
         run = Run(plan, document, registry, options)
+        undo.callback(run._folder.close)
         run.commons.keeper = options.keeper
         if options.prepare is not None:
             options.prepare(run)

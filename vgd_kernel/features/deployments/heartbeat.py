@@ -16,8 +16,8 @@ import threading
 import time
 from collections.abc import Callable
 
+from vgd_kernel.system.patches import isolate_tls_errors
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
-from vgd_kernel.system.tls_errors import isolate_tls_errors
 
 INTERVAL_S = 0.25
 """Eight beats may be missed before a worker counts as lost after two seconds."""

@@ -37,7 +37,7 @@ from vgd_kernel.features.sql.zones import LOCAL_TIME, as_written, local_time, wi
 from vgd_kernel.features.tables.stored_times import with_stored_time_format
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError
-from vgd_kernel.system.sqlite_locks import locks_are_shared, shared_vfs
+from vgd_kernel.system.patches import connect_apsw, locks_are_shared
 
 STEPS_PER_LOOK = 20_000
 """Steps of SQLite between two looks at the clock, some 0.2 ms: each look needs the GIL."""
@@ -81,8 +81,9 @@ class SqliteDriver:
         if database.file and database.read_only:
             flags = apsw.SQLITE_OPEN_READONLY
         is_new = database.file and not Path(database.file).exists()
-        vfs = None if database.is_confined else shared_vfs()  # a confined worker has no other user
-        connection = self._connection = apsw.Connection(database.file or ":memory:", flags, vfs)
+        # a confined worker has no other user of the file
+        connect = apsw.Connection if database.is_confined else connect_apsw
+        connection = self._connection = connect(database.file or ":memory:", flags)
         connection.set_busy_handler(self._wait)
         connection.enable_load_extension(True)
         connection.load_extension(sqlite_vec.loadable_path())

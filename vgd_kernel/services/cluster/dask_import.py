@@ -6,7 +6,7 @@ import logging
 from types import ModuleType
 
 from vgd_kernel.engine.lifecycle.gc_control import without_collector
-from vgd_kernel.system.tls_errors import isolate_tls_errors
+from vgd_kernel.system import patches
 
 QUIET = {
     "distributed": {
@@ -18,16 +18,19 @@ QUIET = {
 0.5 % of a core instead of 2.5 %. The user's own Dask configuration takes precedence."""
 
 
-def import_distributed(level: int = logging.ERROR) -> ModuleType:
+def import_distributed(
+    level: int = logging.ERROR, scope: patches.Scope = patches.process
+) -> ModuleType:
     """Import and return ``distributed``.
 
     By default its import silences Tornado's log and adds handlers, which would affect the Jupyter
     server in this process. An empty incremental configuration prevents that. ``level`` is set on
     the ``distributed`` logger, because lost peers are routine and are reported elsewhere.
+    ``scope`` determines how long the workaround for TLS errors stays in place.
     """
     import dask.config
 
-    isolate_tls_errors()
+    scope.apply(patches.tls_error_isolation)
     if not dask.config.get("logging", None):
         dask.config.set({"logging": {"version": 1, "incremental": True}})
     with without_collector():  # a large import creates no garbage

@@ -24,6 +24,7 @@ from weakref import WeakKeyDictionary, WeakSet
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.heavy import gateway
+from vgd_kernel.system import patches
 
 if TYPE_CHECKING:
     from vgd_kernel.services.heavy.pickling import Packed
@@ -169,7 +170,7 @@ class ClusterTasks:
         """Return the client of the cluster, for a message that has asked at a time."""
         from vgd_kernel.services.cluster.dask_import import import_distributed
 
-        distributed = import_distributed()
+        distributed = import_distributed(scope=patches.runs)
         address = self._find()
         if not self._own:
             try:

@@ -10,9 +10,10 @@ from __future__ import annotations
 import contextlib
 from typing import Any
 
+from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.python.libraries import import_failure
-from vgd_kernel.system.tls_errors import isolate_tls_errors
+from vgd_kernel.system.patches import isolate_tls_errors
 
 MARK = "gateway+"
 """Begin of the address of a gateway, where that of a scheduler might stand."""
@@ -44,7 +45,7 @@ def connect(address: str) -> Any:
             cluster.adapt(minimum=1)
         client = cluster.get_client(set_as_default=False)
         with contextlib.suppress(ImportError):  # the scheduler may have an older release
-            client.run_on_scheduler(isolate_tls_errors)
+            client.run_on_scheduler(pickled_as("vgd_kernel.system.tls_errors")(isolate_tls_errors))
     except Exception as error:  # noqa: BLE001 - aiohttp's, the gateway's, Dask's
         raise PlatformError(
             f"The Dask Gateway at {address.removeprefix(MARK)} did not provide a cluster: "

@@ -11,20 +11,18 @@ import asyncio
 import ctypes
 import os
 import threading
-import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
-from functools import wraps
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.heavy.work import Work, perform
 from vgd_kernel.services.interrupts import interruptible
+from vgd_kernel.system import patches
 
 if TYPE_CHECKING:
     from vgd_kernel.services.heavy.process import WorkProcess
 
 _THREADS = "vgd-heavy"
-_SLEEP_SLICE_S = 0.1
 
 
 class Pool:
@@ -137,19 +135,5 @@ class Pool:
 
 
 def make_sleep_interruptible() -> None:
-    """Let `Pool.interrupt` reach threads that are in `time.sleep`; for the process of a job only.
-
-    Python wakes only the main thread for an exception, so the pool's threads sleep in slices.
-    """
-    sleep = time.sleep
-
-    @wraps(sleep)
-    def sleep_in_slices(seconds: float) -> None:
-        if threading.current_thread().name.startswith(_THREADS):
-            end = time.monotonic() + seconds
-            while seconds > _SLEEP_SLICE_S:
-                sleep(_SLEEP_SLICE_S)
-                seconds = max(0.0, end - time.monotonic())
-        sleep(seconds)
-
-    time.sleep = sleep_in_slices  # type: ignore[assignment]  # the same for callers
+    """Let `Pool.interrupt` reach threads that are in `time.sleep`; only for a job's process."""
+    patches.process.apply(patches.interruptible_sleep, _THREADS)

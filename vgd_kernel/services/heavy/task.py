@@ -6,7 +6,7 @@ from typing import Any
 
 from vgd_kernel.services.heavy.pickling import Packed, pack
 from vgd_kernel.services.heavy.work import load_work, perform
-from vgd_kernel.system.tls_errors import isolate_tls_errors
+from vgd_kernel.system import patches
 
 
 def perform_task(work: bytes, value: Packed, *, arrow: bool) -> Packed:
@@ -23,7 +23,8 @@ def perform_task(work: bytes, value: Packed, *, arrow: bool) -> Packed:
         NoArrowError: The value is one for a worker with pyarrow.
         Exception: Whatever the work raises.
     """
-    isolate_tls_errors()  # it may be a plain Dask worker
+    if not patches.runs.users:  # a plain Dask worker, rather than one in the user's kernel
+        patches.isolate_tls_errors()
     given = value.open()
     return Packed(*pack(_computed(perform(load_work(work), given)), arrow=arrow))
 

@@ -20,7 +20,7 @@ import sqlite_vec
 from vgd_kernel.features.documents.vectors.filters import number_in
 from vgd_kernel.features.documents.vectors.terms import segmented
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.system.sqlite_locks import shared_vfs
+from vgd_kernel.system.patches import connect_apsw
 
 # ruff: noqa: S608 - only constants are filled in
 
@@ -69,7 +69,7 @@ END;
 
 def connect(path: Path | str) -> apsw.Connection:
     """Return a connection that knows sqlite-vec's ``vec0`` and ``vec_distance_cosine``."""
-    connection = apsw.Connection(str(path), vfs=shared_vfs())
+    connection = connect_apsw(str(path), apsw.SQLITE_OPEN_READWRITE | apsw.SQLITE_OPEN_CREATE)
     connection.set_busy_timeout(BUSY_MS)
     connection.enable_load_extension(True)
     connection.load_extension(sqlite_vec.loadable_path())

@@ -134,12 +134,12 @@ def _read(path: Path, statement: str, *parameters: str) -> list[Any]:
     import apsw
 
     from vgd_kernel.features.documents.vectors.database import BUSY_MS, has_tables
-    from vgd_kernel.system.sqlite_locks import shared_vfs
+    from vgd_kernel.system.patches import connect_apsw
 
     if not path.is_file():
         return []
     try:
-        reading = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY, vfs=shared_vfs())
+        reading = connect_apsw(str(path), apsw.SQLITE_OPEN_READONLY)
         with contextlib.closing(reading):
             reading.set_busy_timeout(BUSY_MS)
             return list(reading.execute(statement, parameters)) if has_tables(reading) else []

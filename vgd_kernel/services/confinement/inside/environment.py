@@ -80,11 +80,13 @@ def move_in(path: str, directory: str, former: dict[str, Any], variables: dict[s
     """Give a worker that is not confined the flow's folder, and the variables of its platform."""
     from vgd_kernel.engine.folder import RunFolder
     from vgd_kernel.model.runtime.folders import current
+    from vgd_kernel.system import patches
 
     os.environ.update(variables)
     os.chdir(directory)
     sys.path += [path, *former]
     if former and directory == path:
         folder = RunFolder(Path(path), {Path(old): tuple(kinds) for old, kinds in former.items()})
+        patches.runs.acquire()  # for the life of this worker
         folder.prepare_code()
         current.folder = folder

@@ -1,0 +1,328 @@
+"""Patches of the standard library and of dependencies, and the scopes that undo them.
+
+A patch is a context manager that states its condition and reason. Add one only if there is no
+ordinary alternative, and list it in ``notebooks/reference/process-changes.md``.
+"""
+
+from __future__ import annotations
+
+import builtins
+import io
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
+from contextvars import ContextVar, copy_context
+from functools import cache, partial, update_wrapper, wraps
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    import apsw
+
+_SLEEP_SLICE_S = 0.1
+_VFS_NAME = "vgd-shared-locks"
+
+
+class Scope:
+    """A reference-counted set of patches, which are undone when its last user releases it."""
+
+    def __init__(self, users: int = 0) -> None:
+        self.users = users
+        self._lock = threading.RLock()
+        self._applied: set[object] = set()
+        self._undo = ExitStack()
+
+    def acquire(self) -> None:
+        with self._lock:
+            self.users += 1
+
+    def release(self) -> None:
+        with self._lock:
+            self.users -= 1
+            if not self.users and self._applied:
+                self._applied.clear()
+                self._undo.close()
+
+    def __enter__(self) -> None:
+        self.acquire()
+
+    def __exit__(self, *_: object) -> None:
+        self.release()
+
+    def apply(self, patch: Callable[..., AbstractContextManager[None]], *arguments: Any) -> None:
+        """Apply a patch, unless it is already applied or the scope has no users."""
+        with self._lock:
+            if self.users and patch not in self._applied and patch not in process._applied:
+                self._undo.enter_context(patch(*arguments))
+                self._applied.add(patch)
+
+
+runs = Scope()
+"""Held by every run, and by every thread while it is in a flow's folder."""
+
+process = Scope(users=1)
+"""Never released; for servers, workers and jobs, whose processes belong to VisualGridDev."""
+
+_connections = Scope()
+
+
+@contextmanager
+def _replaced(owner: object, name: str, replacement: object) -> Iterator[None]:
+    """Replace an attribute. If other code wraps the replacement meanwhile, both stay in place."""
+    original = getattr(owner, name)
+    setattr(owner, name, replacement)
+    yield
+    if getattr(owner, name) is replacement:
+        setattr(owner, name, original)
+
+
+@contextmanager
+def redirected_open(resolve: Callable[[str, str], str]) -> Iterator[None]:
+    """Pass the relative paths of `open` and `io.open`, with the mode, through a function.
+
+    Condition: a run's paths have a fallback folder, or threads cannot have their own working
+    directory. Reason: pandas and pathlib call `open` themselves, and it has no hook.
+    """
+
+    def redirect(
+        original: Callable[..., Any], /, file: Any, mode: str = "r", *arguments: Any, **named: Any
+    ) -> Any:
+        is_path = isinstance(file, str | os.PathLike) and not named.get("opener")
+        if is_path and isinstance(name := os.fspath(file), str) and not os.path.isabs(name):  # noqa: PTH117
+            path = resolve(name, mode)
+            file = file if path == name else path
+        return original(file, mode, *arguments, **named)
+
+    # like the built-in function, a partial does not become a method in a class
+    wrappers = {f: update_wrapper(partial(redirect, f), f) for f in (builtins.open, io.open)}
+    with (
+        _replaced(builtins, "open", wrappers[builtins.open]),
+        _replaced(io, "open", wrappers[io.open]),
+    ):
+        yield
+
+
+@cache
+def _audit_hooks() -> list[Callable[[str, tuple[Any, ...]], None]]:
+    hooks: list[Callable[[str, tuple[Any, ...]], None]] = []
+
+    def dispatch(event: str, arguments: tuple[Any, ...]) -> None:
+        for hook in hooks:
+            hook(event, arguments)
+
+    sys.addaudithook(dispatch)
+    return hooks
+
+
+@contextmanager
+def audit_hook(hook: Callable[[str, tuple[Any, ...]], None]) -> Iterator[None]:
+    """Send audit events to a function. Python cannot remove a hook, so an idle one remains.
+
+    Condition: threads cannot have their own working directory, and the process's is not the flow's
+    folder. Reason: ``os.remove("t.csv")`` in a node would delete another folder's file.
+    """
+    _audit_hooks().append(hook)
+    yield
+    _audit_hooks().remove(hook)
+
+
+@contextmanager
+def import_finder(finder: Any) -> Iterator[None]:
+    """Put a finder first on `sys.meta_path`.
+
+    Condition: a run with Python code has its own modules. Reason: `importlib.import_module` and
+    `pickle` bypass the run's ``__import__``.
+    """
+    sys.meta_path.insert(0, finder)
+    yield
+    # a new list, or a thread that is iterating over the old one would skip a finder
+    sys.meta_path = [other for other in sys.meta_path if other is not finder]
+
+
+@contextmanager
+def tls_error_isolation() -> Iterator[None]:
+    """Make TLS sockets clear OpenSSL's error queue when they fail.
+
+    Condition: OpenSSL 3.2 or newer, in a server or a process that uses Dask. Reason: a broken pipe
+    or a reset stays in the thread's error queue, and Python raises it on every connection that
+    waits for data (python/cpython#148594), so a scheduler would lose all its workers when one
+    disconnects. A socket subclass would miss the sockets that libraries create.
+    """
+    import ssl
+
+    def clearing(method: Callable[..., Any]) -> Callable[..., Any]:
+        @wraps(method)
+        def call(*arguments: Any, **options: Any) -> Any:
+            try:
+                return method(*arguments, **options)
+            except OSError as error:
+                if not isinstance(error, ssl.SSLError):
+                    # Python has no function for this, but rejecting a cipher list clears the queue.
+                    with suppress(ssl.SSLError):
+                        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers("no-such-cipher")
+                raise
+
+        return call
+
+    with ExitStack() as undo:
+        if ssl.OPENSSL_VERSION_INFO >= (3, 2):
+            for name in ("do_handshake", "read", "send", "write", "unwrap"):
+                method = clearing(getattr(ssl.SSLSocket, name))
+                undo.enter_context(_replaced(ssl.SSLSocket, name, method))
+        yield
+
+
+def isolate_tls_errors() -> None:
+    """Apply `tls_error_isolation` until the process exits."""
+    process.apply(tls_error_isolation)
+
+
+def interruptible_sleep(thread_prefix: str) -> AbstractContextManager[None]:
+    """Make `time.sleep` sleep in slices in the threads whose names have a prefix.
+
+    Condition: the process of a job. Reason: Python wakes only the main thread for an exception, so
+    a sleeping node in another thread could not be canceled.
+    """
+    sleep = time.sleep
+
+    @wraps(sleep)
+    def sleep_in_slices(seconds: float) -> None:
+        if threading.current_thread().name.startswith(thread_prefix):
+            end = time.monotonic() + seconds
+            while seconds > _SLEEP_SLICE_S:
+                sleep(_SLEEP_SLICE_S)
+                seconds = max(0.0, end - time.monotonic())
+        sleep(seconds)
+
+    return _replaced(time, "sleep", sleep_in_slices)
+
+
+@contextmanager
+def control_channel_comms(kernel: Any, is_control_message: ContextVar[bool]) -> Iterator[None]:
+    """Accept comm messages on a kernel's control channel, which has its own thread, as Spyder does.
+
+    Condition: a canvas is shown in ipykernel 6. Reason: that version has no subshells, so the
+    canvas would wait for the running cell. It needs this between runs too, to start the next one.
+    """
+    publish_status, open_comm = kernel._publish_status, kernel.shell_handlers["comm_open"]
+    openings: dict[str, Mapping[str, Any]] = {}
+
+    def open_once(stream: Any, identities: Any, message: Mapping[str, Any]) -> None:
+        # a page opens on both channels, because a restarted kernel answers only on the shell's
+        content = message["content"]
+        is_ours = content["target_name"].startswith("vgd.")
+        if not is_ours or openings.setdefault(content["comm_id"], content) is content:
+            open_comm(stream, identities, message)
+
+    def receive(stream: Any, identities: Any, message: Mapping[str, Any]) -> None:
+        context = copy_context()
+        context.run(is_control_message.set, True)
+        context.run(kernel.comm_manager.comm_msg, stream, identities, message)
+
+    def publish_other_status(status: str, channel: str, parent: Any = None) -> None:
+        # after "idle", the server could cull a kernel whose cell is still running
+        if channel != "control" or kernel.get_parent(channel).get("msg_type") not in handlers:
+            publish_status(status, channel, parent)
+
+    handlers = {"comm_open": open_once, "comm_msg": receive}
+    with (
+        _replaced(kernel, "_publish_status", publish_other_status),
+        _replaced(kernel, "control_handlers", kernel.control_handlers | handlers),
+        _replaced(kernel, "shell_handlers", kernel.shell_handlers | {"comm_open": open_once}),
+    ):
+        yield
+
+
+@contextmanager
+def _shared_sqlite_locks() -> Iterator[None]:
+    """Register a VFS (SQLite's file layer) in apsw that opens files through that of ``sqlite3``.
+
+    Condition: on Linux, apsw has its own copy of SQLite, and one of our connections is open.
+    Reason: POSIX locks belong to a process, so each copy takes itself for a file's only user. Both
+    write at once, and the first to close deletes the write-ahead log that the other still commits
+    to (https://sqlite.org/howtocorrupt.html). One library for each file is not an option: nodes
+    need apsw, and the user's code may open the same file with ``sqlite3``.
+    """
+    import ctypes
+
+    import apsw
+
+    stdlib, own = _stdlib_vfs(), _apsw_vfs("unix")
+    if ctypes.addressof(stdlib) == ctypes.addressof(own):
+        yield
+        return
+    # apsw only registers a VFS of its own class, so we replace the methods of one. It is never
+    # freed, because threads may still use it while Python exits.
+    vfs = apsw.VFS(_VFS_NAME, "unix", maxpathname=stdlib.mxPathname)
+    ctypes.pythonapi.Py_IncRef(ctypes.py_object(vfs))
+    shared = _apsw_vfs(_VFS_NAME)
+    shared.other_methods = own.other_methods  # those of sqlite3 may be unable to load extensions
+    shared.szOsFile, shared.pAppData, shared.xOpen = stdlib.szOsFile, stdlib.pAppData, stdlib.xOpen
+    yield
+    vfs.unregister()
+
+
+@cache
+def _stdlib_vfs() -> Any:
+    """Return the ``unix`` VFS of ``sqlite3``; None unless this is Linux and Python exposes it."""
+    import _sqlite3
+    import ctypes
+
+    class Vfs(ctypes.Structure):
+        """Version 3 of https://sqlite.org/c3ref/vfs.html; later versions only append fields."""
+
+        _fields_ = (
+            ("iVersion", ctypes.c_int),
+            ("szOsFile", ctypes.c_int),
+            ("mxPathname", ctypes.c_int),
+            ("pNext", ctypes.c_void_p),
+            ("zName", ctypes.c_void_p),
+            ("pAppData", ctypes.c_void_p),
+            ("xOpen", ctypes.c_void_p),
+            ("other_methods", ctypes.c_void_p * 15),
+        )
+
+    if sys.platform == "linux":
+        with suppress(OSError, AttributeError):
+            find = ctypes.CDLL(getattr(_sqlite3, "__file__", None)).sqlite3_vfs_find
+            find.restype = ctypes.POINTER(Vfs)
+            return find(b"unix").contents
+    return None
+
+
+def _apsw_vfs(name: str) -> Any:
+    import ctypes
+
+    import apsw
+
+    pointer = ctypes.POINTER(type(_stdlib_vfs()))()
+    with closing(apsw.Connection(":memory:", vfs=name)) as empty:
+        empty.file_control("main", apsw.SQLITE_FCNTL_VFS_POINTER, ctypes.addressof(pointer))
+    return pointer.contents
+
+
+def locks_are_shared() -> bool:
+    """Return whether apsw and ``sqlite3`` can share a file; on Windows, locks belong to handles."""
+    return _stdlib_vfs() is not None or sys.platform == "win32"
+
+
+def connect_apsw(path: str, flags: int) -> apsw.Connection:
+    """Open a connection that sees the locks of ``sqlite3``, if `locks_are_shared`."""
+    import apsw
+
+    if _stdlib_vfs() is None:
+        return apsw.Connection(path, flags)
+
+    class Connection(apsw.Connection):
+        def close(self, force: bool = False) -> None:
+            super().close(force)
+            held.close()  # not earlier, because ATTACH and VACUUM look the VFS up by name
+
+    with ExitStack() as undo:
+        undo.enter_context(_connections)
+        _connections.apply(_shared_sqlite_locks)
+        connection = Connection(path, flags, _VFS_NAME if _VFS_NAME in apsw.vfs_names() else None)
+        held = undo.pop_all()
+    return connection
