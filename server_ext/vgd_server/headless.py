@@ -12,6 +12,7 @@ import json
 import sys
 import tempfile
 
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 from vgd_kernel.services.headless import Order
 from vgd_kernel.system.host import use_utf8_streams
 
@@ -20,9 +21,7 @@ def main() -> None:
     """Be the server until the owner ends."""
     use_utf8_streams()
     gc.disable()  # until it listens: imports make little garbage, and looking for it takes a tenth
-    # jsonschema would compile a grammar of internet addresses, 2 s of work, for a check that
-    # nothing here has use for
-    sys.modules["rfc3987_syntax"] = None  # type: ignore[assignment]  # "not to be imported"
+    defer_iri_grammar()
     from vgd_server.headless_app import HeadlessApp, configure
 
     if not (line := sys.stdin.buffer.readline()):

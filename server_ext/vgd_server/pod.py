@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 from vgd_kernel.services.headless import Order
 from vgd_kernel.settings import identity_folder, read_settings, security_folder, whole_environment
 
@@ -42,7 +43,7 @@ def serve(host: str, folder: Path, *, has_authority: bool) -> None:
     as_json = read_settings(folder).telemetry.log_format == "json"
     if has_authority:
         ensure_authority()
-    sys.modules["rfc3987_syntax"] = None  # type: ignore[assignment]  # see vgd_server.headless
+    defer_iri_grammar()
     from vgd_kernel.services.telemetry.logs import json_handler
     from vgd_server.headless_app import HeadlessApp, configure
 

@@ -28,8 +28,8 @@ from vgd_kernel import cli
 from vgd_kernel.cli.ending import end_with
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.feature import FeatureError, parts, unique
-from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 from vgd_kernel.system.host import use_utf8_streams
 
 # An upgrade imports this module to check that the settings of all features load.
@@ -153,7 +153,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run one subcommand and return the exit code."""
     if argv is None:
         use_utf8_streams()
-        load_addresses_later()
+        defer_iri_grammar()
     given = list(sys.argv[1:] if argv is None else argv)
     if given[:1] == ["help"]:
         given = [*given[1:], "--help"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from importlib import import_module
 from typing import Any
 
 from ipykernel.ipkernel import IPythonKernel
@@ -9,11 +10,11 @@ from ipykernel.kernelapp import IPKernelApp
 from ipykernel.kernelspec import get_kernel_dict
 
 import vgd_kernel
-from vgd_kernel.model.address_grammar import load_addresses_later
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 
 
 class VgdKernel(IPythonKernel):
-    """IPython's kernel under VGD's name."""
+    """IPython's kernel, with VisualGridDev's name and banner."""
 
     implementation = "vgd"
     implementation_version = vgd_kernel.__version__
@@ -28,7 +29,6 @@ class VgdKernelApp(IPKernelApp):
     name = "vgd-kernel"
 
     def initialize(self, argv: Any = None) -> None:
-        """Add the extension to those that are loaded, then start as IPython does."""
         self.extra_extensions: list[str] = [*self.extra_extensions, "vgd_kernel"]
         super().initialize(argv)
 
@@ -47,5 +47,6 @@ class VgdKernelApp(IPKernelApp):
 
 def launch() -> None:
     """Run the kernel until it is shut down."""
-    load_addresses_later()
+    defer_iri_grammar()  # or the first figure, which nbformat validates, would wait for it
+    import_module("jsonschema")  # now, so that user code never sees the stub
     VgdKernelApp.launch_instance(kernel_class=VgdKernel)

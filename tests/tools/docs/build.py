@@ -17,9 +17,9 @@ from pathlib import Path
 ROOT = Path(__file__).parents[3]
 sys.path.insert(0, str(ROOT / "tests/tools"))
 
-from vgd_kernel.model.address_grammar import load_addresses_later  # noqa: E402
+from vgd_kernel.model.iri_grammar import defer_iri_grammar  # noqa: E402
 
-load_addresses_later()  # nbformat would have it compiled at once
+defer_iri_grammar()  # nbformat would have it compiled at once
 
 from docs import commands, errors, facts, nodes, notebooks, python_api, rest  # noqa: E402
 from sphinx.cmd.build import main as sphinx  # noqa: E402

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.features.jobs.cell_tags import apply_tags
-from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 
 PLOTLY = "application/vnd.plotly.v1+json"
 
@@ -59,7 +59,7 @@ def notebook_page(title: str, notebook: bytes) -> bytes:
     Raises:
         FlowError: It is no notebook.
     """
-    load_addresses_later()
+    defer_iri_grammar()
     import nbformat
     from nbconvert import HTMLExporter
     from traitlets.config import Config

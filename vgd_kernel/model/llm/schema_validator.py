@@ -10,7 +10,7 @@ from itertools import islice
 from operator import getitem
 from typing import Any
 
-from vgd_kernel.model.address_grammar import load_addresses_later
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 
 MAX_MISMATCHES = 3
 """The number of mismatches that one error message lists."""
@@ -21,7 +21,7 @@ class Validator:
 
     def __init__(self, schema: Mapping[str, Any]) -> None:
         """Take a JSON Schema of any draft; the newest is assumed."""
-        load_addresses_later()
+        defer_iri_grammar()
         from jsonschema import validators  # type: ignore[import-untyped]  # has no types
         from referencing import Registry
 

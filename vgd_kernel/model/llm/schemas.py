@@ -9,9 +9,9 @@ from typing import Any, Literal
 
 from pydantic import Field
 
-from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.fields import Item
 from vgd_kernel.model.form import Form, hint
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 from vgd_kernel.model.llm.schema_validator import Validator as Validator
 
 _KINDS: Mapping[str, tuple[str, Mapping[str, Any]]] = {
@@ -87,7 +87,7 @@ def parse_schema(text: str) -> dict[str, Any]:
     Raises:
         ValueError: It is invalid. The message says what was expected.
     """
-    load_addresses_later()
+    defer_iri_grammar()
     from jsonschema import SchemaError, validators  # type: ignore[import-untyped]  # has no types
 
     try:

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any
 
-from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 from vgd_kernel.model.js.values import to_json_text, to_text
 
 Finding = dict[str, Any]
@@ -43,7 +43,7 @@ def compile_schema(schema: Any) -> Callable[[Any], list[Finding]]:
     Raises:
         ExpressionError: The schema is wrong or refers to one that is not in it.
     """
-    load_addresses_later()
+    defer_iri_grammar()
     import jsonschema  # type: ignore[import-untyped]  # heavy, so only here; it has no stubs
     import referencing
     from referencing.exceptions import Unresolvable

@@ -17,8 +17,8 @@ from vgd_kernel.features.jobs.exporting import ExportError
 
 POD = """
 import functools, runpy, sys
-from vgd_kernel.model.address_grammar import load_addresses_later
-load_addresses_later()
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
+defer_iri_grammar()
 from jupyter_client.manager import AsyncKernelManager as Manager
 Manager.__init__ = functools.partialmethod(Manager.__init__, transport="ipc")
 runpy.run_path(sys.argv[1], run_name="__main__")

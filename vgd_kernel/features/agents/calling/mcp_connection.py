@@ -27,7 +27,7 @@ from vgd_kernel.features.agents.calling.payloads import as_json
 from vgd_kernel.features.agents.calling.sdk_http import Exchange, causes, exchange, wire_failure
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
 from vgd_kernel.features.agents.routing.link import RouterLink
-from vgd_kernel.model.address_grammar import load_addresses_later
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 from vgd_kernel.model.llm.schemas import Validator
 
 FRESH_S = 60.0
@@ -102,7 +102,7 @@ class ToolList:
             raise error
 
     def _mismatch(self, name: str, which: str, value: Any) -> str:
-        load_addresses_later()
+        defer_iri_grammar()
         from jsonschema import SchemaError, validators  # type: ignore[import-untyped]  # no types
 
         schema: Mapping[str, Any] = self.by_name[name][which]

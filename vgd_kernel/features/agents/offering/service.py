@@ -16,9 +16,9 @@ from vgd_kernel.features.agents.offering.catalogue import Catalogue
 from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, Offering
 from vgd_kernel.features.agents.offering.gate import Gate, RefusalError
 from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
-from vgd_kernel.model.address_grammar import load_addresses_later
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 from vgd_kernel.model.net.http import AsgiApp, HttpServer
 from vgd_kernel.system.http import TooLargeError, read_all
 
@@ -76,7 +76,7 @@ class OfferApp:
         offering = self._offering
         try:
             async with contextlib.AsyncExitStack() as stack:
-                load_addresses_later()
+                defer_iri_grammar()
                 for name in ("jwt", "jsonschema"):
                     await asyncio.to_thread(import_module, name)
                 with contextlib.suppress(TimeoutError):  # another server that is slow to list

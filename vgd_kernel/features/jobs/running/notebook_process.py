@@ -22,7 +22,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
 )
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import notebook_results
-from vgd_kernel.model.address_grammar import load_addresses_later
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 
 _COLOURS = re.compile(r"\x1b\[[\d;]*m")
 _ARROW = re.compile(r"^-+> (\d+) (.*)$", re.MULTILINE)
@@ -53,7 +53,7 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     Raises:
         TargetError: A cell raised, or the kernel is not there, does not start or ended.
     """
-    load_addresses_later()
+    defer_iri_grammar()
     from jupyter_client.kernelspec import NoSuchKernel
     from nbclient.exceptions import DeadKernelError
     from papermill.exceptions import PapermillExecutionError

@@ -6,9 +6,9 @@ from typing import Any
 
 from traitlets.config import Config
 
-from vgd_kernel.model.address_grammar import load_addresses_later
+from vgd_kernel.model.iri_grammar import defer_iri_grammar
 
-load_addresses_later()  # the process of each job imports this package, then nbformat
+defer_iri_grammar()  # the process of each job imports this package, then nbformat
 
 CLASSES = {
     "SchedulerApp": {
