@@ -1,0 +1,123 @@
+"""The user's interpreter is as it was after the last run stops."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import interpreter_state
+import pytest
+from kernels import kernel_manager
+
+pytestmark = pytest.mark.integration
+
+SETUP = f"""
+import sys
+sys.path.append({str(Path(interpreter_state.__file__).parent)!r})
+from interpreter_state import changes, snapshot
+before = snapshot()
+assert before["grammar"]
+import vgd_kernel as vgd
+
+CODE = '''
+import importlib, pathlib
+text = pathlib.Path("t").with_suffix(".txt").read_text()
+return {{"payload": importlib.import_module("helpers").PLACE + text}}
+'''
+
+def start(folder):
+    flow = vgd.Flow()
+    flow.add("python", name="code", code=CODE) >> flow.add("debug", name="out")
+    flow.save(f"{{folder}}/test.flow.json")
+    return vgd.Flow.load(f"{{folder}}/test.flow.json").run()
+
+def check(run, expected):
+    count = len(run.messages("out"))
+    run.send("code", 0)
+    run.wait()
+    assert [msg["payload"] for msg in run.messages("out")[count:]] == [expected], run.logs()
+"""
+
+ONE_RUN = """
+for _ in range(2):
+    run = start("a")
+    check(run, "a!")
+    assert {"builtins.open", "io.open", "finders"} <= set(changes(before))
+    run.stop()
+    assert changes(before) == [], changes(before)
+"""
+
+OVERLAPPING_RUNS = """
+first, second = start("a"), start("b")
+check(first, "a!")
+first.stop()
+check(second, "b!")
+second.stop()
+assert changes(before) == [], changes(before)
+"""
+
+WITHOUT_THREAD_DIRECTORIES = """
+from vgd_kernel.system import thread_directory
+thread_directory._unshare = lambda: None
+"""
+
+WITHOUT_A_RUN = """
+from pathlib import Path
+from vgd_kernel.engine.folder import RunFolder
+folder = RunFolder.of_file(Path("a/test.flow.json"))
+assert folder.wrap(lambda: Path("t.txt").read_text())() == "!"
+assert changes(before) == [], changes(before)
+"""
+
+LIBRARIES = """
+import distributed, pandas, sqlalchemy, sqlite_vec
+with distributed.Client(processes=False, n_workers=1, dashboard_address=None):
+    before = snapshot()
+    flow = vgd.Flow()
+    (
+        flow.add("json", name="json")
+        >> flow.add("python", code="return msg", run_in="dask")
+        >> flow.add("sql", query="SELECT 1 AS n", file="t.db")
+        >> flow.add("debug", name="out")
+    )
+    with flow.run() as run:
+        run.send("json", {"payload": "{}", "schema": {"type": "object"}})
+        run.wait()
+        assert run.messages("out"), run.logs()
+    assert changes(before) == [], changes(before)
+"""
+
+
+@pytest.fixture
+def root(tmp_path):
+    """Return a folder with two subfolders; only the patched `open` finds t.txt from those."""
+    (tmp_path / "t.txt").write_text("!")
+    for name in ("a", "b"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "helpers.py").write_text(f"PLACE = {name!r}\n")
+    return tmp_path
+
+
+@pytest.mark.parametrize(
+    "code",
+    [ONE_RUN, OVERLAPPING_RUNS, WITHOUT_THREAD_DIRECTORIES + ONE_RUN, WITHOUT_A_RUN, LIBRARIES],
+    ids=["one run", "overlapping runs", "as on macOS", "preview", "Dask, SQLite and a schema"],
+)
+def test_a_fresh_interpreter_is_unchanged(root, code):
+    command = (sys.executable, "-P", "-c", SETUP + code)
+    result = subprocess.run(command, cwd=root, capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr
+
+
+@pytest.mark.parametrize("name", ["python3", "vgd"])
+def test_a_kernel_is_unchanged(root, name):
+    manager = kernel_manager(name)
+    manager.start_kernel(cwd=str(root))
+    client = manager.blocking_client()
+    client.start_channels()
+    try:
+        client.wait_for_ready(timeout=60)
+        reply = client.execute_interactive(SETUP + ONE_RUN + OVERLAPPING_RUNS, timeout=120)
+        assert reply["content"]["status"] == "ok", reply["content"]
+    finally:
+        client.stop_channels()
+        manager.shutdown_kernel(now=True)
