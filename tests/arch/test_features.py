@@ -68,11 +68,11 @@ from vgd_kernel.model.telemetry.metric import Metric
 METRICS = (Metric("vgd_greeters", "gauge", "", (), "How many greet."),)
 """,
     "flow_checks.py": """
-from vgd_kernel.model.checks.view import finding
+from vgd_kernel.model.checks.view import make_problem
 
 def check(view):
     for entry in view.of_type("greet"):
-        yield finding(entry, "", "Hello, check", "nothing", "Greet back.", code="unlinked")
+        yield make_problem(entry, "", "Hello, check", "nothing", "Greet back.", code="unlinked")
 """,
     "server.py": """
 from vgd_kernel.features.monitoring.collector import Collector

@@ -52,8 +52,8 @@ def test_the_routes_of_the_server_load_no_library_for_tables() -> None:
     ("module", "call"),
     [
         ("nodes.parser._schema", "compile_schema({'type': 'string'})('x')"),
-        ("model.schemas", "Validator({'type': 'string'}).mismatch('x')"),
-        ("model.schemas", """parse_schema('{"type": "object"}')"""),
+        ("model.llm.schemas", "Validator({'type': 'string'}).mismatch('x')"),
+        ("model.llm.schemas", """parse_schema('{"type": "object"}')"""),
     ],
 )
 def test_a_json_schema_loads_no_grammar_of_addresses(module: str, call: str) -> None:

@@ -23,7 +23,7 @@ MECHANISMS = [
         (),
     ),
     (
-        "model.times",
+        "model.units.times",
         r'"(h|hr|hours?)": 3_?600\b|\(3_?600, "h|\("h(ours?)?", 3_?600',
         # Node-RED's fields have a fixed choice of units; InfluxDB's are precisions in nanoseconds
         ("model/units/times.py", "function/delay.py", "function/trigger.py", "influx.py"),

@@ -8,7 +8,11 @@ import pytest
 
 ADDRESSES = {
     "app": "deliver_here",
+    "model.error_value": "ErrorValue",
     "model.function_node": "_Work",
+    "model.javascript_kinds": "BigInt FunctionValue Lent ObjectValue SymbolValue",
+    "model.message": "_Undefined",
+    "model.network": "HttpRequest",
     "nodes.function._python_work": "PythonWork",
     "services.heavy.pickling": "NoArrowError Packed",
     "services.heavy.task": "perform_task",

@@ -77,7 +77,7 @@ def test_a_wrong_value_is_an_error_of_every_message(value: str, type: str, text:
 
 def test_a_wrong_target_is_an_error_of_every_message() -> None:
     for path, type in (("a[", "msg"), ("a[", "flow"), ("", "global")):
-        put = typed_inputs.compile_target(path, cast("typed.Target", type), FakeContext())
+        put = typed_inputs.compile_target(path, cast("typed_inputs.Target", type), FakeContext())
         with pytest.raises(ThrownError):
             put({}, 1)
 

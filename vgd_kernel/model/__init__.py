@@ -3,6 +3,8 @@
 Node authors import everything they need from this package:
 
     from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
+
+The top-level modules define that API. The subpackages group the rest by subject.
 """
 
 from vgd_kernel.model.catalog.labels import Label

@@ -223,7 +223,7 @@ class FlowDocument:
         return len(self._entries)
 
     def __contains__(self, id: object) -> bool:
-        """Tell whether an entry has this id."""
+        """Return whether an entry has this id."""
         return id in self._entries
 
     def entry(self, id: str) -> Mapping[str, Any]:

@@ -415,11 +415,11 @@ def canonical_type(entry: Mapping[str, Any]) -> str:
 
 
 def has_type(entry: Mapping[str, Any], *types: str) -> bool:
-    """Tell whether an entry is of one of some built-in types, which are given by plain name."""
+    """Return whether an entry is of one of some built-in types, which are given by plain name."""
     return entry["type"].removeprefix(BUILTIN_PREFIX) in types and canonical_type(entry) in types
 
 
 def has_role(entry: Mapping[str, Any], role: Role) -> bool:
-    """Tell whether the type of an entry declares a role."""
+    """Return whether the type of an entry declares a role."""
     cls = None if entry["type"] in RESERVED else installed().get(entry["type"])
     return cls is not None and role in cls.spec.roles

@@ -256,9 +256,9 @@ class FlowLimits:
     module_folder: str = ""
     code_folder: str = ""
 
-    def has_room(self, kept: int) -> bool:
+    def has_room(self, count: int) -> bool:
         """Return whether a node may buffer this many messages."""
-        return not self.kept_messages or kept <= self.kept_messages
+        return not self.kept_messages or count <= self.kept_messages
 
 
 def limits_of(service: Callable[[type[FlowLimits]], FlowLimits]) -> FlowLimits:

@@ -24,7 +24,7 @@ _INSTEAD = 'Write it to a file, such as Parquet, and read that with a "read tabl
 
 
 class Snapshots:
-    """Implements `vgd_kernel.model.runtime.notebook_variables.Variables` where only snapshots exist."""
+    """Implements `model.runtime.notebook_variables.Variables` where only snapshots exist."""
 
     def names(self) -> list[str]:
         """Return no names."""

@@ -358,6 +358,6 @@ async def test_no_builtin_type_reaches_what_it_did_not_declare(home, web, monkey
 
 async def test_a_wrong_declaration_would_be_noticed(home, web, monkeypatch):
     monkeypatch.setattr(Load, "spec", replace(Load.spec, reaches="nothing"))
-    for module in ("features.documents.nodes.load", "model.folders"):
+    for module in ("features.documents.nodes.load", "model.runtime.folders"):
         monkeypatch.setattr(f"vgd_kernel.{module}.guard_of", lambda service: NO_GUARD)
     assert await reached_by(home, web, "load")

@@ -1,4 +1,4 @@
-"""Connects a run to the Node.js host of its community nodes (`vgd_kernel.model.catalog.community`)."""
+"""Connects a run to the Node.js host of its community nodes (`model.catalog.community`)."""
 
 from __future__ import annotations
 

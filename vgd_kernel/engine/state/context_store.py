@@ -396,7 +396,7 @@ class _Commit:
 
 
 class CommittedStore(NamedStore):
-    """The ``replicated`` store (`vgd_kernel.model.runtime.context_stores`), which saves on every set.
+    """The ``replicated`` store (`model.runtime.context_stores`), which saves on every set.
 
     One save runs at a time. Values set in the meantime are batched into the next save, so commits
     add latency without limiting throughput.

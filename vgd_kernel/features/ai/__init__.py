@@ -1,6 +1,6 @@
 """Language models in flows: chats, agents with tools, and LangGraph graphs.
 
-Slow nodes share one contract (`vgd_kernel.model.context`): a concurrency limit, an output
+Slow nodes share one contract (`model.context.Cooperation`): a concurrency limit, an output
 order, cancellation of a single message, streamed answers (`vgd_kernel.model.llm.streaming`) and a
 client shared through a config node. The *chat model* node owns that client. Every source of tools
 (a wired part of a flow, an MCP server, an A2A agent) shares a ``Toolbox``

@@ -6,8 +6,9 @@ changed or missing entry is detected.
 
 - `log`: the append-only file of JSON lines. `chain`: its hashes.
 - `differences`: the fields that a request changed. `changes`: entries as people read them.
+- `periods`: parses time ranges such as ``last week``, for queries of the log and of usage.
 """
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(exports=("differences", "extension", "log", "routes"))
+FEATURE = Feature(exports=("differences", "extension", "log", "periods", "routes"))

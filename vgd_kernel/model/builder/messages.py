@@ -497,7 +497,7 @@ def _time_condition(code: str, formula: str, *operands: Any) -> MessageExpressio
 
 
 def _is_untyped(value: Any) -> bool:
-    """Tell whether the type of a value is known only when the flow runs."""
+    """Return whether the type of a value is known only when the flow runs."""
     return isinstance(value, MessageExpression) and not (
         value._is_text or value._is_number or value._is_condition
     )

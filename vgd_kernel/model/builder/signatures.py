@@ -275,37 +275,37 @@ class Signature:
         seen = "Got an invalid argument" if is_whole_entry else problem.seen
         return replace(problem, seen=seen, action=action)
 
-    def changed(self, entry: Fields, given: Mapping[str, Any], *, reset: Iterable[str]) -> Entry:
+    def changed(self, entry: Fields, updates: Mapping[str, Any], *, reset: Iterable[str]) -> Entry:
         """Return the fields of an entry that change when bound arguments replace its own.
 
         Args:
             entry: The node.
-            given: The new arguments.
+            updates: The new arguments.
             reset: Parameters that get their defaults unless they are given.
 
         Raises:
             FlowError: See `stored`.
         """
-        named = [self.parameters[name] for name in (*given, *reset) if name in self.parameters]
+        named = [self.parameters[name] for name in (*updates, *reset) if name in self.parameters]
         current = self.arguments(entry) or {}
         star, keywords = self.variadic("*"), self.variadic("**")
         if star and keywords and star.keys == keywords.keys:  # they fill one list together
             if star in named:
                 named.append(keywords)
-            elif keywords.name in given:
+            elif keywords.name in updates:
                 if current.get("raw", {}).keys() & set(star.keys):
                     raise NodeArgumentError(
                         f"The {star.name} of this node cannot be changed by keyword. Pass all of "
                         "them by position."
                     )
-                given = {
-                    **given,
-                    keywords.name: current.get(keywords.name, {}) | given[keywords.name],
+                updates = {
+                    **updates,
+                    keywords.name: current.get(keywords.name, {}) | updates[keywords.name],
                 }
         names, keys = {each.name for each in named}, {key for each in named for key in each.keys}
         unchanged = {name: value for name, value in current.items() if name not in (*names, "omit")}
         raw = {key: value for key, value in current.get("raw", {}).items() if key not in keys}
-        stored = self.stored({**unchanged, **given, "raw": raw | dict(given.get("raw", {}))})
+        stored = self.stored({**unchanged, **updates, "raw": raw | dict(updates.get("raw", {}))})
         before = {**self.defaults, **entry}
         return {
             key: value
@@ -410,7 +410,7 @@ class Signature:
 
 
 def _is_rows(value: Any) -> bool:
-    """Tell whether a value is a list of rows; they are stored with the keys that they have."""
+    """Return whether a value is a list of rows; they are stored with the keys that they have."""
     return isinstance(value, list) and all(isinstance(item, dict) for item in value)
 
 

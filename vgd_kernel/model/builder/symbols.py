@@ -268,7 +268,7 @@ def chain_code(
 
 
 def is_keyword_argument(name: str, *taken: str) -> bool:
-    """Tell whether ``name=...`` can be written in a call, and arrives with that very name."""
+    """Return whether ``name=...`` can be written in a call, and arrives with that very name."""
     is_name = name.isidentifier() and unicodedata.is_normalized("NFKC", name)
     return is_name and not keyword.iskeyword(name) and name not in ("__debug__", *taken)
 

@@ -49,7 +49,7 @@ class View:
         return (entry for entry in self.running() if has_role(entry, role))
 
     def calls_links_by_name(self) -> bool:
-        """Tell whether some node chooses the *link in* node that it calls while the flow runs."""
+        """Return whether some node chooses the *link in* node that it calls while the flow runs."""
         if any(entry.get("linkType") == "dynamic" for entry in self.of_type("link call")):
             return True
         return any("linkcall" in str(entry.get("func", "")) for entry in self.of_type("function"))

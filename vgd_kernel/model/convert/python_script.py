@@ -105,7 +105,7 @@ class _Script:
             self._add(entry, following)
 
     def _can_be_drawn(self, entry: Entry) -> bool:
-        """Tell whether ``>>`` can draw all wires of an entry."""
+        """Return whether ``>>`` can draw all wires of an entry."""
 
         def has_input(id: Any) -> bool:
             if not isinstance(id, str) or id not in self._entries:
@@ -134,7 +134,7 @@ class _Script:
         self._built[id] = entry
 
     def _is_implicit_tab(self, entry: Entry, following: Entry) -> bool:
-        """Tell whether the method of the next node makes this tab by itself."""
+        """Return whether the method of the next node makes this tab by itself."""
         if entry["type"] != "tab" or first_tab(self._built.values()) is not None:
             return False
         cls = self._registry.get(following["type"])

@@ -51,7 +51,7 @@ def texts_in(entry: Entry) -> Iterator[tuple[str, str]]:
 
 
 def is_variable(text: str) -> bool:
-    """Tell whether a text is replaced by an environment value when its node starts."""
+    """Return whether a text is replaced by an environment value when its node starts."""
     return _VARIABLE.match(text) is not None
 
 
@@ -64,7 +64,7 @@ def _shares(kind: str) -> str:
 
 
 def is_copied(entry: Entry) -> bool:
-    """Tell whether a config node holds only settings, so that each process can have a copy."""
+    """Return whether a config node holds only settings, so that each process can have a copy."""
     return _shares(canonical_type(entry)) == "settings"
 
 
@@ -97,7 +97,7 @@ def main_process_reason(entry: Entry, *, in_subflow: bool) -> str:
 
 
 def uses_global(entry: Entry, *, in_subflow: bool) -> bool:
-    """Tell whether an entry names the global context."""
+    """Return whether an entry names the global context."""
     upward = "$parent.$parent" if in_subflow else "$parent"  # above a tab is the global context
     for key, text in texts_in(entry):
         is_path = key in ("url", "path", "topic", "filename") and "{{" not in text
@@ -115,7 +115,7 @@ def imported_modules(entry: Entry) -> Iterator[str]:
 
 
 def calls_by_name(entry: Entry) -> bool:
-    """Tell whether a node chooses the link in node that it calls while it runs."""
+    """Return whether a node chooses the link in node that it calls while it runs."""
     if entry["type"] == "link call":
         return entry.get("linkType") == "dynamic"
     return any("linkcall" in str(entry.get(key) or "") for key in _CODE)

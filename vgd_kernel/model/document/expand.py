@@ -68,14 +68,14 @@ class Expanded:
     graphs: Mapping[str, Any] = field(default_factory=dict)
 
     def is_disabled(self, container_id: str) -> bool:
-        """Tell whether a tab or instance is disabled, or is inside one that is."""
+        """Return whether a tab or instance is disabled, or is inside one that is."""
         container = self.containers.get(container_id)
         if container is None:
             return False
         return container.disabled or self.is_disabled(container.parent or "")
 
     def is_node_disabled(self, entry: Entry) -> bool:
-        """Tell whether a node is disabled, or is inside a tab or instance that is."""
+        """Return whether a node is disabled, or is inside a tab or instance that is."""
         return bool(entry.get("d")) or self.is_disabled(str(entry.get("z") or ""))
 
 

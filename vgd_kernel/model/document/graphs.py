@@ -10,7 +10,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Protocol
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.catalog.type_names import RESERVED
 from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.message import Message
@@ -68,6 +67,3 @@ def cut_graphs(flow: Expanded, registry: Registry | None = None) -> Expanded:
         if cls is not None and "graph" in cls.spec.roles:
             flow = cls._cut_graphs(flow)
     return flow
-
-
-keep_moved_names(__name__)

@@ -75,7 +75,7 @@ class Pinned(Node):
     at_start: bool = False
 
     def is_source(self) -> bool:
-        """Tell whether it may fire at the start."""
+        """Return whether it may fire at the start."""
         return self.at_start
 
     def start(self, ctx: Context) -> Receive:
@@ -111,7 +111,7 @@ class Pinned(Node):
 
 
 def is_per_call(key: str, value: Any) -> bool:
-    """Tell whether a property ties a message to one request or call.
+    """Return whether a property ties a message to one request or call.
 
     It is not pinned, but taken from the message that fires the node, so the caller gets an answer.
     """
@@ -197,7 +197,7 @@ def fires_on(entry: Mapping[str, Any], document: FlowDocument, registry: Registr
 
 
 def is_display_table(value: Any) -> bool:
-    """Tell whether a value is a table in the JSON form for display (`to_jsonable`)."""
+    """Return whether a value is a table in the JSON form for display (`to_jsonable`)."""
     return (
         isinstance(value, dict)
         and value.keys() == {"type", "columns", "data", "rows"}

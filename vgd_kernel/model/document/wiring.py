@@ -44,5 +44,5 @@ def links_of(document: FlowDocument) -> dict[str, set[str]]:
 
 
 def returns(entry: Mapping[str, Any]) -> bool:
-    """Tell whether a node gives messages back to their caller."""
+    """Return whether a node gives messages back to their caller."""
     return bool(entry["type"] == "link out" and entry.get("mode") == "return")

@@ -123,7 +123,7 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
 
 @cache
 def has_jsonatapy() -> bool:
-    """Tell whether the native library is usable; it has no wheels for some platforms."""
+    """Return whether the native library is usable; it has no wheels for some platforms."""
     load_on_lasting_thread("jsonatapy")
     try:
         import jsonatapy
@@ -378,12 +378,12 @@ class Stash:
         self._around.discard(id(value))
         return copied
 
-    def _written(self, found: re.Match[str]) -> str:
+    def _written(self, match: re.Match[str]) -> str:
         """Return a marked value as JSON, or as Python prints it if JavaScript has no such type."""
-        value = native_value(self.values[int(found[1])])
+        value = native_value(self.values[int(match[1])])
         if isinstance(value, datetime) or not isinstance(value, _PRINTED):
             return to_json_text(value)
-        is_in_json = _JSON_ITEM.search(found.string, max(found.start() - 80, 0), found.start())
+        is_in_json = _JSON_ITEM.search(match.string, max(match.start() - 80, 0), match.start())
         return to_json_text(str(value)) if is_in_json else str(value)
 
     def show(self, value: Any) -> Any:

@@ -185,7 +185,7 @@ def _written(pieces: list[str], *, with_methods: bool) -> Iterator[str]:
 
 
 def _closes(pieces: list[str], place: int) -> bool:
-    """Tell whether a call has no argument."""
+    """Return whether a call has no argument."""
     return next((piece for piece in pieces[place:] if not piece.isspace()), ")") == ")"
 
 

@@ -10,10 +10,15 @@ from collections.abc import Callable
 from typing import Any, ClassVar, NoReturn
 from weakref import finalize
 
+from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.message import UNDEFINED, clone_value
 
+_ADDRESS = "vgd_kernel.model.javascript_kinds"
+"""Messages are pickled for Dask workers, and older ones have these classes at this path."""
 
+
+@pickled_as(_ADDRESS)
 class BigInt(int):
     """An integer of any size, which ``JSON.stringify`` rejects."""
 
@@ -23,6 +28,7 @@ class BigInt(int):
         return self
 
 
+@pickled_as(_ADDRESS)
 class Lent:
     """A handle to a value that stays in its isolate: a class, promise, function or symbol.
 
@@ -47,12 +53,14 @@ class Lent:
         return self
 
 
+@pickled_as(_ADDRESS)
 class SymbolValue(Lent):
     """A symbol."""
 
     __slots__ = ()
 
 
+@pickled_as(_ADDRESS)
 class FunctionValue(Lent):
     """A function."""
 
@@ -67,6 +75,7 @@ class FunctionValue(Lent):
         )
 
 
+@pickled_as(_ADDRESS)
 class ObjectValue(dict[str, Any]):
     """An object with internal state besides its properties, which are the dict's items.
 
@@ -120,6 +129,7 @@ class ObjectValue(dict[str, Any]):
         return {"map": "[object Map]", "set": "[object Set]"}.get(self.kind)
 
 
+@pickled_as("vgd_kernel.model.error_value")
 class ErrorValue(dict[str, Any]):
     """A JavaScript Error in a message: a dict with ``name``, ``message`` and maybe ``code``.
 

@@ -282,7 +282,7 @@ def _ordered(value: Any) -> Any:
 
 
 def loose_equal(left: Any, right: Any) -> bool:
-    """Tell whether ``left == right`` holds in JavaScript.
+    """Return whether ``left == right`` holds in JavaScript.
 
     >>> loose_equal("10.0", 10), loose_equal(None, UNDEFINED), loose_equal([1], "1")
     (True, True, True)
@@ -305,7 +305,7 @@ def loose_equal(left: Any, right: Any) -> bool:
 
 
 def strict_equal(left: Any, right: Any) -> bool:
-    """Tell whether ``left === right`` holds: same type and value, or the same object."""
+    """Return whether ``left === right`` holds: same type and value, or the same object."""
     if type(left) is type(right) and type(left) in _NAMES:
         return bool(left == right)
     kind = type_name(left)

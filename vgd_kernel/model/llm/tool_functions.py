@@ -16,7 +16,7 @@ _MESSAGE_NAMES = ("m", "message", "msg")
 
 
 def takes_arguments(function: Callable[..., Any]) -> bool:
-    """Tell whether a function behind a tool is written for arguments, not for the message.
+    """Return whether a function behind a tool is written for arguments, not for the message.
 
     >>> takes_arguments(lambda city: 1), takes_arguments(lambda msg, limit=3: 1)
     (True, False)

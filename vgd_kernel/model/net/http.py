@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, Protocol, runtime_checkable
 
+from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.security.guard import NO_GUARD, Guard, guard_of
 
@@ -112,6 +113,7 @@ def _header_problem(name: str, value: str) -> tuple[str, str]:
     return "", ""
 
 
+@pickled_as("vgd_kernel.model.network")
 class HttpRequest(dict[str, Any]):
     """An incoming request, ``msg.req``, with the keys of Express (``params``, ``query``, …)."""
 

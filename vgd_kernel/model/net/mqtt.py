@@ -175,7 +175,7 @@ _SHARED = re.compile(r"\$share/[^#+/]+/(.*)\Z", re.DOTALL)
 
 
 def can_subscribe(topic: str) -> bool:
-    """Tell whether a topic filter is well formed."""
+    """Return whether a topic filter is well formed."""
     return bool(_SUBSCRIBABLE.match(topic))
 
 

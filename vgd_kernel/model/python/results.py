@@ -9,7 +9,7 @@ from vgd_kernel.model.context import Context
 
 
 def is_message_list(result: Any) -> bool:
-    """Tell whether a result has one item per output or per message."""
+    """Return whether a result has one item per output or per message."""
     is_single = isinstance(result, (dict, str, bytes)) or _is_table(result)
     return not is_single and isinstance(result, Iterable)
 

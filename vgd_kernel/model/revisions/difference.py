@@ -183,7 +183,7 @@ def _difference(
 
 
 def same(one: Any, other: Any) -> bool:
-    """Tell whether two values are the same JSON: 1 and 1.0 are, 1 and True are not."""
+    """Return whether two values are the same JSON: 1 and 1.0 are, 1 and True are not."""
     if one is other:
         return True
     if one is MISSING or other is MISSING:

@@ -33,16 +33,16 @@ class Deliveries(Protocol):
         """Set `has_stable_ids`."""
 
     def is_repeat(self, id: str) -> bool:
-        """Tell whether a message id was delivered recently, and remember it."""
+        """Return whether a message id was delivered recently, and remember it."""
 
     def refuse(self, node: str, msg: Message) -> None:
         """Handle a message for a node that did not start."""
 
     def is_stopping(self, node: str) -> bool:
-        """Tell whether a node is being stopped."""
+        """Return whether a node is being stopped."""
 
     def is_removed(self, node: str) -> bool:
-        """Tell whether a deploy is stopping a node that the new revision does not have."""
+        """Return whether a deploy is stopping a node that the new revision does not have."""
 
     def after_restart(self, call: Callable[[], None]) -> None:
         """Call when the nodes that are being stopped have started again in this run."""

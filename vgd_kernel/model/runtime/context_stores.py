@@ -55,7 +55,7 @@ class Mirror(Protocol):
         """Return the current value at a path, or UNDEFINED."""
 
     def is_large(self, key: Any) -> bool:
-        """Tell whether a top-level value is a large container of which an engine has a copy."""
+        """Return whether a top-level value is a large container of which an engine has a copy."""
 
     def intercept(self, path: Path, value: Any) -> bool:
         """Prepare for a write; return True if it was done in an engine instead."""
@@ -103,7 +103,7 @@ class MirroredScope(Protocol):
 
 
 def is_large_in_engine(scope: Any, key: str, store_name: str) -> bool:
-    """Tell whether reading a whole value of a scope costs much more than reading a path."""
+    """Return whether reading a whole value of a scope costs much more than reading a path."""
     if not hasattr(scope, "locate"):
         return False
     store, id = scope.locate(store_name, 0)

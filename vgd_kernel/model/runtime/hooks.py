@@ -132,7 +132,7 @@ class HookRegistry(Protocol):
         """
 
     def has(self, name: str) -> bool:
-        """Tell whether there is a hook under ``NAME`` or ``NAME.LABEL``."""
+        """Return whether there is a hook under ``NAME`` or ``NAME.LABEL``."""
 
 
 @cache

@@ -23,7 +23,7 @@ class Variables(Protocol):
         """Return the names of the variables that hold data, tables first."""
 
     def has(self, name: str) -> bool:
-        """Tell whether the variable exists here and the flow may read it."""
+        """Return whether the variable exists here and the flow may read it."""
 
     def read(self, name: str, snapshot: str = "") -> Any:
         """Return a copy of the variable's current value, or else the value of the snapshot.

@@ -129,7 +129,7 @@ class Policy:
         return any(_covers(_with_port(rule), f"{name.lower()}:{port}") for rule in self.network)
 
     def allows_type(self, type_name: str) -> bool:
-        """Tell whether a node type may reach past the sandbox; see `confinement_rules`."""
+        """Return whether a node type may reach past the sandbox; see `confinement_rules`."""
         rules = (rule.removeprefix(BUILTIN_PREFIX) for rule in self.nodes)
         return not self.confined or any(_covers(rule, type_name) for rule in rules)
 
@@ -193,7 +193,7 @@ def _with_port(rule: str) -> str:
 
 
 def _covers(rule: str, name: str) -> bool:
-    """Tell whether a rule, in which only ``*`` is special, covers a name or a narrower rule."""
+    """Return whether a rule, in which only ``*`` is special, covers a name or a narrower rule."""
     return fnmatchcase(name, rule.replace("[", "[[]").replace("?", "[?]"))
 
 

@@ -114,14 +114,14 @@ def allowed_as(cls: type[Node]) -> str:
 
 
 def allows_class(policy: Policy, cls: type[Node]) -> bool:
-    """Tell whether a policy allows a type by its name, or a community node as ``npm:PACKAGE``."""
+    """Return whether a policy allows a type by its name, or a community node as ``npm:PACKAGE``."""
     return policy.allows_type(allowed_as(cls)) or (
         issubclass(cls, Guest) and policy.allows_type(f"npm:{cls.origin.name}")
     )
 
 
 def is_allowed(node: Node, policy: Policy) -> bool:
-    """Tell whether a policy allows the type of a node by name, which lifts its guard."""
+    """Return whether a policy allows the type of a node by name, which lifts its guard."""
     return allows_class(policy, type(node))
 
 

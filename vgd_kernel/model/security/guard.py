@@ -55,7 +55,7 @@ class Guard:
         """
 
     def allows_path(self, path: str | PathLike[str], *, write: bool = False) -> bool:
-        """Tell whether `check_path` would pass."""
+        """Return whether `check_path` would pass."""
         return True
 
     def check_host(self, host: str, port: int) -> None:

@@ -74,18 +74,18 @@ def is_secret_name(name: str) -> bool:
 
 
 def looks_secret(text: str) -> bool:
-    """Tell whether a value under such a name is neither a sample nor a placeholder."""
+    """Return whether a value under such a name is neither a sample nor a placeholder."""
     return len(text) >= SHORTEST and not _PLACEHOLDER.search(text)
 
 
 def is_typed_as_text(name: str, fields: Mapping[str, Any]) -> bool:
-    """Tell whether a field is the text itself, not the name of a property or variable."""
+    """Return whether a field is the text itself, not the name of a property or variable."""
     kinds = (fields.get(f"{name}Type"), fields.get(f"{name}type"), fields.get(f"{name}T"))
     return all(kind in LITERAL_TYPES for kind in kinds)
 
 
 def is_literal(value: Any) -> bool:
-    """Tell whether the value of a credential is the secret itself, not a variable or a blank."""
+    """Return whether the value of a credential is the secret itself, not a variable or a blank."""
     if isinstance(value, str):
         return value not in ("", UNCHANGED, REDACTED) and not _VARIABLE.fullmatch(value)
     return isinstance(value, int | float) and not isinstance(value, bool)

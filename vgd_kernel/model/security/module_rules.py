@@ -53,7 +53,7 @@ def module_rules(service: Callable[[type[ModuleRules]], ModuleRules]) -> ModuleR
 
 
 def passes(name: str, version: str, allowed: Sequence[str], denied: Sequence[str]) -> bool:
-    """Tell whether two lists let a package through; the more specific rule wins."""
+    """Return whether two lists let a package through; the more specific rule wins."""
 
     def specificity(rule: str, *, when_unsure: bool) -> float:
         rest, _, versions = rule[1:].partition("@")

@@ -129,7 +129,7 @@ def _redacted(value: Any) -> Any:
 
 
 def _are_references(value: Any) -> bool:
-    """Tell whether credentials, or one of them, only refer to the secret store."""
+    """Return whether credentials, or one of them, only refer to the secret store."""
     values = value.values() if isinstance(value, Mapping) else [value]
     return bool(references_in(value)) and not any(
         is_literal(each) or isinstance(each, Mapping | list) for each in values

@@ -56,7 +56,7 @@ class Deferred(ABC):
 
 
 def is_deferred(value: Any) -> bool:
-    """Tell whether a value is `Deferred`, several times faster than `isinstance` does."""
+    """Return whether a value is `Deferred`, several times faster than `isinstance` does."""
     return Deferred in type(value).__mro__
 
 

@@ -144,7 +144,7 @@ class ChildRoutes:
 
 
 class ChildServer:
-    """Implements `model.net.http.HttpServer` in a child process, with the main process's address."""
+    """Implements `net.http.HttpServer` in a child process, with the main process's address."""
 
     def __init__(
         self, link: Link, settings: NetworkSettings, port: int, root: str, scheme: str
