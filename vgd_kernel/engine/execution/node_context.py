@@ -157,7 +157,7 @@ class NodeContext(CooperationMixin):
 
     @property
     def may_defer(self) -> bool:
-        """Tell whether no hook, checkpoint, listener, tap or receiver needs a computed payload."""
+        """Whether no hook, checkpoint, listener, tap or receiver needs a computed payload."""
         world, plan = self._world, self._node.plan
         completes = world.reports.routing.completes
         if world.hooks_read_payloads() or world.custody.is_on or self.id in completes:

@@ -120,7 +120,7 @@ def _first_switch(id: str, before: Before) -> str:
 
 
 def _is_called(id: str, before: Before) -> bool:
-    """Tell whether one source alone leads to a node, by a chain of plain nodes without switches."""
+    """Return whether a node is fed only by one source, via plain nodes without switches."""
     way = {id}
     while len(before[id]) == 1:
         node = before[id][0]

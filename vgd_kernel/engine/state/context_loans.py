@@ -135,6 +135,6 @@ def _value(store: NamedStore, scope: ScopeId, key: Any) -> Any:
 
 
 def _is_shared(store: NamedStore) -> bool:
-    """Return whether others see or write a store, so that Node.js returns each value at once."""
+    """Return whether other processes use a store, so Node.js must save each value immediately."""
     is_watched = store.backend is not None and store.backend.refresh is not None
     return is_watched or isinstance(store, CommittedStore)

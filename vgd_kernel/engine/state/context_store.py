@@ -204,7 +204,7 @@ class NamedStore:
 
     @property
     def writes_through(self) -> bool:
-        """Whether every change is saved at once."""
+        """Whether every change is saved immediately."""
         return self._refresh is not None
 
     def table(self, scope: ScopeId, *, create: bool = False) -> dict[Any, Any]:
@@ -426,7 +426,6 @@ class CommittedStore(NamedStore):
 
     @property
     def writes_through(self) -> bool:
-        """Whether every change is saved at once."""
         return True
 
     def changed(self, scope: ScopeId, key: Any) -> None:

@@ -18,7 +18,7 @@ PORTS_PER_WORKER = 4
 
 
 class ClusterSettings(BaseModel):
-    """Which workers run deployments, and when one of them counts as lost."""
+    """The workers that run deployments, and the timeouts after which they count as lost."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

@@ -16,7 +16,7 @@ Pace = Literal["lan", "large", "wan"]
 
 
 class MeshSettings(BaseModel):
-    """How machines find and watch each other."""
+    """Discovery and failure detection between machines."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

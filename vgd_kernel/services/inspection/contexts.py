@@ -13,7 +13,7 @@ from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 
 MAX_KEYS = 500
-"""Keys of one scope that are listed at once."""
+"""The maximum number of keys listed per scope."""
 
 
 def context_questions(run: Callable[[], Run], values: ValueCache) -> Mapping[str, Ask]:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.deployments.mesh.node import Mesh
 
 ROUND_S = 1.0
-"""How often neighbours are probed, and a direct path is tried in place of a relayed one."""
+"""The interval for probing neighbors, and for trying a direct path instead of a relayed one."""
 
 RETRY_S = (0.2, 5.0)
 """The delay before an address is retried: while no member is known, and afterward."""
