@@ -2,7 +2,7 @@
 
     FOLDER/
         lock                 held by the one user of the log
-        label                what the owner wants to know when it finds the folder again
+        label                the caller's metadata, to identify the folder later
         cursor               the numbers of the last released and the last appended item
         FIRST-MARK.segment   records, starting with the item FIRST
 
@@ -118,7 +118,7 @@ class DurableLog:
         if self._segments:
             tail, end = self._segments[-1], 0
             self.last = max(self.last, tail.first - 1)
-            for record, _, end in _scan(tail, 0):  # noqa: B007 - the last end is wanted
+            for record, _, end in _scan(tail, 0):  # noqa: B007 - the last end is used below
                 self.last = max(self.last, record.last)
             if end < tail.size:
                 os.truncate(tail.path, end)

@@ -60,8 +60,8 @@ def is_local_host(host: str, *, listens_on: str | None = None) -> bool:
 
     Args:
         host: The header.
-        listens_on: For a server that may be reached in other ways than by loopback, the host it was
-            told to listen on. That name, every IP address and ``*.localhost`` are then accepted.
+        listens_on: For a server that may be reached in other ways than by loopback, its configured
+            bind address. That name, every IP address and ``*.localhost`` are then accepted.
     """
     name = host_name(host)
     if is_loopback(name) or name == "localhost.":

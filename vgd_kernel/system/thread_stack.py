@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import ctypes
 import sys
 
 
 def thread_stack_bytes() -> int:
-    """Return the default size: usually 8 MiB with glibc, 512 KiB on macOS, 128 KiB with musl."""
+    """Return a native thread's stack size: 8 MiB on glibc, 512 KiB on macOS, 128 KiB on musl."""
+    import ctypes
+
     size = ctypes.c_size_t(2_000_000)  # the least that a python.exe reserves
     if sys.platform != "win32":
         libc, attributes = ctypes.CDLL(None), (ctypes.c_uint64 * 32)()
