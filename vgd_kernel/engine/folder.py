@@ -1,4 +1,4 @@
-"""The folder of a run: implements `vgd_kernel.model.runtime.folders.FlowFolder`.
+"""Resolves a run's relative paths from its flow's folder (implements `FlowFolder`).
 
 While a run handles messages, its thread has the folder as its working directory
 (`thread_directory`). Tasks and `asyncio.to_thread` calls that begin there take the folder along,
@@ -50,7 +50,7 @@ logger = logging.getLogger(__name__)
 
 
 class RunFolder:
-    """Where the relative paths of one run start.
+    """The base folder for the relative paths of one run.
 
     Attributes:
         path: The folder; absolute.
@@ -118,15 +118,14 @@ class RunFolder:
 
     @property
     def directory(self) -> Path:
-        """See `FlowFolder`."""
         return Path(self._directory)
 
     def can_continue_as(self, other: RunFolder) -> bool:
-        """Tell whether relative paths mean the same in another folder."""
+        """Return whether relative paths resolve the same way in another folder."""
         return not self._was_missing and (self.path, self.former) == (other.path, other.former)
 
     def absence(self) -> str:
-        """Return the cause and the cure if the folder does not exist; empty if it does."""
+        """Return an error message if the folder does not exist, and otherwise an empty string."""
         if os.path.isdir(self.path) or self._follow_move():
             return ""
         self._was_missing = True  # nodes may have failed to start, so a deploy restarts all
@@ -169,7 +168,6 @@ class RunFolder:
     # paths
 
     def locate(self, name: str, access: Access = "read") -> str:
-        """See `FlowFolder`."""
         if not name or os.path.isabs(name):
             return name
         self.is_used = True
@@ -209,7 +207,6 @@ class RunFolder:
         return self.path
 
     def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> RunFolder:
-        """See `FlowFolder`."""
         earlier = {Path(former): ANY_ACCESS} if former else self.former
         relative = [each for each in paths if each[0] and not os.path.isabs(each[0])]
         self.is_used |= bool(relative)
@@ -271,7 +268,7 @@ class RunFolder:
         return self._directory == thread_directory.directory() or thread_directory.is_supported()
 
     def call(self, function: Callable[..., ResultT], /, *arguments: Any, **named: Any) -> ResultT:
-        """Call a function `entered`."""
+        """Call a function with the folder as the thread's working directory."""
         if current.folder is self:
             return function(*arguments, **named)
         state = self._enter()
@@ -292,7 +289,6 @@ class RunFolder:
 
     @contextlib.contextmanager
     def entered(self) -> Iterator[None]:
-        """See `FlowFolder`."""
         state = self._enter()
         try:
             self.prepare_code()
@@ -327,7 +323,6 @@ class RunFolder:
             thread_directory.change(before)
 
     def wrap(self, function: CallableT) -> CallableT:
-        """See `FlowFolder`."""
         self.prepare_code()
         if not inspect.iscoroutinefunction(function):
             return cast("CallableT", functools.partial(self.call, function))
@@ -338,7 +333,7 @@ class RunFolder:
         return cast("CallableT", wrapped)
 
     def stepping(self, work: Coroutine[Any, Any, ResultT]) -> Coroutine[Any, Any, ResultT]:
-        """Return a coroutine each step of which runs `entered`."""
+        """Wrap a coroutine so that each of its steps runs in the folder."""
         return _Steps(work, self)
 
     def prepare_code(self) -> None:
@@ -364,7 +359,6 @@ class RunFolder:
     # modules
 
     def python_names(self) -> dict[str, Any]:
-        """See `FlowFolder`."""
         if self._is_shared:
             return {}
         if self.modules is None:
@@ -388,13 +382,12 @@ class RunFolder:
         return problem
 
     def track_modules(self, names: Iterable[str]) -> None:
-        """See `FlowFolder`."""
         self.python_names()
         if self.modules is not None:
             self.modules.track(names)
 
     def begin(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Get ready to run code on a loop."""
+        """Prepare an event loop, so that its new tasks and threads inherit the folder."""
         self.prepare_code()
         self.python_names()
         if self._is_shared:
@@ -414,7 +407,6 @@ class RunFolder:
     # other processes
 
     def portable(self, work: bytes, *, is_remote: bool) -> bytes:
-        """See `FlowFolder`."""
         import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
         former = {str(place): access for place, access in self.former.items()}
@@ -473,7 +465,7 @@ def _folder_of_run(
     is_shared: bool,
     is_remote: bool,
 ) -> RunFolder:
-    """Return one folder for all nodes of a run; ``run`` only tells runs apart."""
+    """Return one folder for all nodes of a run; ``run`` is only part of the cache key."""
     here, earlier = Path.cwd(), {Path(place): access for place, access in former}
     if is_remote and not (on_workers and os.path.isdir(path)):
         own = here / on_workers
@@ -490,7 +482,7 @@ def file_problem(seen: str, expected: str, action: str) -> Problem:
 
 
 def exists(folder: Path, name: str) -> bool:
-    """Tell whether a folder has a file, a folder or a match of a pattern."""
+    """Return whether a folder contains a file, a subfolder or a match of a pattern."""
     if os.path.lexists(os.path.join(folder, name)):
         return True
     is_pattern = glob.has_magic(name) and "\0" not in name

@@ -48,7 +48,7 @@ class FolderModules:
         warn: Callable[[str], None],
         on_import: Callable[[Path, float], object],
     ) -> None:
-        """Import nothing yet.
+        """Create an empty set of modules.
 
         Args:
             folders: The flow's folder followed by its former ones.
@@ -74,7 +74,7 @@ class FolderModules:
         return sorted(self._modules)
 
     def has(self, name: str) -> bool:
-        """Tell whether a module, or its top-level package, comes from the flow's folder."""
+        """Return whether a module, or its top-level package, comes from the flow's folder."""
         top = name.partition(".")[0]
         if top not in self._homes:
             self._homes[top] = self._home_of(top)
@@ -204,7 +204,7 @@ class FolderModules:
             self._stamps.setdefault(file, _stamp_of(file))
 
     def has_changed(self) -> bool:
-        """Tell whether the file of an imported module was changed, added or deleted since."""
+        """Return whether an imported module's file has been changed, added or deleted."""
         return any(_stamp_of(file) != stamp for file, stamp in tuple(self._stamps.items()))
 
     def versions(self, name: str) -> dict[Path, float]:

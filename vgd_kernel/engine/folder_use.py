@@ -1,4 +1,4 @@
-"""How a run uses its folder: when it enters it, and which input files are missing."""
+"""Enters a run's folder around its work, and reports missing input files."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class FolderUse:
     """Enters a run's folder around its work, once it has a node that may open files by itself."""
 
     def __init__(self, folder: RunFolder | None, warn: Callable[[str], None]) -> None:
-        """Take the folder, if the run has one, and a function that logs on the run's loop."""
+        """``warn`` logs a warning, and is called on the run's loop."""
         self._problems: tuple[Problem, ...] = ()
         self._reported: set[str] = set()
         self._folder = folder
@@ -57,7 +57,7 @@ class FolderUse:
             self._loop.call_soon_threadsafe(self._warn, text)
 
     def take(self, plan: Plan, own: Installation | None = None) -> None:
-        """Get ready for the nodes of a plan, before they start."""
+        """Prepare the folder for the nodes of a plan, before they start."""
         if not self._holds_patches:
             self._holds_patches = True
             patches.runs.acquire()
@@ -174,7 +174,7 @@ def _has(place: Path, needed: Input) -> bool:
 
 
 def _is_installed(module: str) -> bool:
-    """Tell whether a module can be imported from somewhere else than the working directory."""
+    """Return whether a module can be imported from outside the working directory."""
     try:
         spec = outside(partial(find_spec, module))
     except ValueError:  # the alias of another run's module
@@ -183,7 +183,7 @@ def _is_installed(module: str) -> bool:
 
 
 def _may_be_written(needed: Input, plan: Plan) -> bool:
-    """Tell whether a node that does not read a file mentions it, and so may create it."""
+    """Return whether a node mentions a file that it does not read, and so may create it."""
     return not needed.is_module and any(
         any(isinstance(text, str) and needed.name in text for text in _settings(node.entry))
         and needed not in node.config.input_files()

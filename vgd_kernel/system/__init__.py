@@ -1,5 +1,5 @@
-"""One implementation of each mechanism that several parts need.
+"""Shared low-level mechanisms: files, processes, sockets, SQLite, retries and library patches.
 
-Code that differs between Linux, macOS and Windows belongs here. These modules import nothing of the
-project except `vgd_kernel.model.errors`, `vgd_kernel.model.net.loopback` and each other.
+Code that differs between Linux, macOS and Windows belongs here. These modules import only each
+other and the model's errors and host names.
 """

@@ -1,4 +1,4 @@
-"""Working under ``ulimit -v``, which also counts the addresses that allocators only reserve."""
+"""Support for ``ulimit -v``, which also counts address space that allocators only reserve."""
 
 from __future__ import annotations
 

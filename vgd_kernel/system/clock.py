@@ -1,4 +1,4 @@
-"""The time since the machine started, and dates before 1970."""
+"""Portable clocks: the time since boot, and dates before 1970."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 
 
 def boot_clock() -> float:
-    """Return the seconds of a clock that nobody sets, and that also counts a suspension."""
+    """Return the seconds of a monotonic clock that keeps counting during suspend."""
     if sys.platform == "linux":
         return time.clock_gettime(time.CLOCK_BOOTTIME)
     if sys.platform == "win32":

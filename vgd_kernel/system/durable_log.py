@@ -43,11 +43,11 @@ _SEGMENT_NAME = re.compile(r"(\d{20})-([0-9a-f]{8})\.segment")
 
 
 class LogInUseError(OSError):
-    """Someone else has the log open."""
+    """The log is already open elsewhere."""
 
 
 class Record(NamedTuple):
-    """The items ``first`` to ``last``, encoded as their owner likes."""
+    """The items ``first`` to ``last``, in an encoding that the caller chooses."""
 
     first: int
     last: int
@@ -192,7 +192,7 @@ class DurableLog:
         return records
 
     def _ends_by(self, index: int, number: int) -> bool:
-        """Tell whether a segment has no item after a number."""
+        """Return whether a segment has no item after a number."""
         if index + 1 < len(self._segments):
             return self._segments[index + 1].first <= number + 1
         return self.last <= number
@@ -241,14 +241,14 @@ class DurableLog:
         return _with_checksum(_CURSOR.pack(self.released, self.last))
 
     def _save_cursor(self, *, sync: bool = False) -> None:
-        """Overwrite it in place, which works on a full disk. A failure only repeats items."""
+        """Overwrite the cursor in place, even on a full disk. A failure only repeats items."""
         with contextlib.suppress(OSError), (self.folder / "cursor").open("r+b", 0) as file:
             file.write(self._cursor())
             if sync:
                 os.fsync(file.fileno())
 
     def close(self, *, delete: bool = False) -> None:
-        """Let others open the log, or delete it."""
+        """Unlock the log, and optionally delete it."""
         if self._lock is None:
             return
         if delete:
@@ -262,7 +262,7 @@ class DurableLog:
 
 
 def is_in_use(folder: Path) -> bool:
-    """Tell whether someone has a log open, or its lock cannot be taken for another reason."""
+    """Return whether a log is open, or its lock cannot be taken for another reason."""
     try:
         _lock(folder).close()
     except OSError:

@@ -39,7 +39,7 @@ _SIGNS = re.compile(
     r"|(?<![^\W\d])[¼½¾](?![^\W\d])"
 )
 _LINES_BEYOND_ASCII = re.compile(rb"[ -~]{0,24}[\x80-\xff][^\r\n]{0,200}[\x30-\xff]{0,8192}")
-"""A piece ends before a byte below 0x30, which no character of several bytes contains."""
+"""A match ends before a byte below 0x30, which no multibyte character contains."""
 _WORDS_BEYOND_ASCII = re.compile(rb"[\x80-\xff]{4}")
 
 
@@ -61,7 +61,7 @@ def detect_encoding(data: bytes, *, is_whole: bool = True) -> str:
 
 
 def is_certain(data: bytes, encoding: str) -> bool:
-    """Tell whether a detected codec suits the text, and no other reading of it suits as well."""
+    """Return whether a detected codec fits the text and no other decoding fits as well."""
     if encoding not in _ALPHABETS:
         return encoding.startswith("utf")
     sample = _sample(data)

@@ -30,7 +30,7 @@ BINARY: int = getattr(os, "O_BINARY", 0)
 _BUSY_ATTEMPTS, _BUSY_PAUSE_S = 100, 0.02
 
 _LOCKED_BYTE = 2**31 - 2
-"""Beyond the content, because others cannot read what is locked on Windows."""
+"""An offset beyond the content, because Windows blocks reads of a locked range."""
 
 _SYNC_UNSUPPORTED = frozenset({errno.EINVAL, errno.ENOTSUP, errno.EBADF})
 """Errors of file systems that cannot sync a folder."""

@@ -1,6 +1,6 @@
-"""What this operating system can do, and where it keeps things.
+"""Capabilities and standard folders of the operating system.
 
-Other code asks for a capability, never for the name of the system.
+Other code checks for a capability, never for the name of the system.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ SUPPORTS_SYSTEMD = CAN_FORK and sys.platform == "linux"
 
 
 def is_root() -> bool:
-    """Return whether this process may read everybody's files and become any account."""
+    """Return whether this process may read all files and switch to any account."""
     return hasattr(os, "geteuid") and os.geteuid() == 0
 
 

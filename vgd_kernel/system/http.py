@@ -1,4 +1,4 @@
-"""What HTTP servers and clients share: the host and origin guard, size limits and rate limits.
+"""Shared HTTP guards: host and origin checks, size limits and rate limits.
 
 A server without authentication has to keep other sites' web pages out, because a browser sends the
 requests of any page to this machine. Such a page is recognized by its ``Origin`` header, and a page
@@ -24,7 +24,7 @@ ANY_ADDRESS = {"": LOOPBACK, "0.0.0.0": LOOPBACK, "::": "::1"}  # noqa: S104 - o
 """The wildcard addresses, each with the address that reaches its listener on the same machine."""
 
 MOST_CLIENTS = 10_000
-"""How many clients a `RateLimiter` tracks; beyond that it forgets the least recent one."""
+"""The number of clients that a `RateLimiter` tracks before it evicts the least recent."""
 
 _DEFAULT_PORTS = {"http": 80, "https": 443}
 
@@ -124,10 +124,9 @@ async def read_limited(chunks: AsyncIterable[bytes], limit: int, too_large: Exce
 
 
 class TooLargeError(FlowError):
-    """The body of a request is larger than is taken."""
+    """A request body exceeds the size limit."""
 
     def __init__(self, size: int | None, most: int) -> None:
-        """Take the size, when it is known, and the limit, both in bytes."""
         seen = "the body" if size is None else f"a body of {size:,} bytes"
         super().__init__(f"request entity too large: {seen}; expected at most {most:,} bytes.")
 
@@ -137,15 +136,12 @@ async def read_all(
     limit: int = sys.maxsize,
     length: str | None = None,
 ) -> bytes | None:
-    """Return the body of an ASGI request, None when its client went away.
+    """Return the body of an ASGI request, or None if the client disconnected.
 
-    Args:
-        receive: Gives the parts.
-        limit: Most bytes.
-        length: What the request says of it, its Content-Length.
+    ``limit`` is in bytes, and ``length`` is the Content-Length header.
 
     Raises:
-        TooLargeError: It has more, or says so; what the client still sends is not kept.
+        TooLargeError: The body or its declared length exceeds the limit; the rest is not read.
     """
     if length and length.isdecimal() and int(length) > limit:
         raise TooLargeError(int(length), limit)
@@ -164,7 +160,7 @@ async def read_all(
 
 
 class RateLimiter:
-    """Gives each client a number of slots; an admitted request occupies one for a while."""
+    """Limits each client's requests per minute; an admitted request occupies a slot."""
 
     def __init__(self, per_minute: int, *, strict: bool = False) -> None:
         """Set the rate.

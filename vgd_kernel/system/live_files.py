@@ -39,7 +39,7 @@ def write_ahead_log(path: Path) -> Path | None:
 
 
 def is_database(path: Path) -> bool:
-    """Ask SQLite, which closes a file without dropping locks, and here takes none itself."""
+    """Detect a database with SQLite, which takes no locks here and drops none on closing."""
     size_bytes = path.stat().st_size
     if not size_bytes or size_bytes % _MIN_PAGE_BYTES:
         return False
@@ -53,7 +53,7 @@ def is_database(path: Path) -> bool:
 
 
 def is_side_file(path: Path) -> bool:
-    """Tell whether a file is part of a database beside it; a pattern or folder must skip it."""
+    """Return whether a file belongs to a database beside it; patterns and folders skip it."""
     if not path.name.endswith(SIDE_FILES):
         return False
     database = path.parent / path.name.rpartition("-")[0]

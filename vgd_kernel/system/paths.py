@@ -1,4 +1,4 @@
-"""How this system reads the names of files."""
+"""Platform rules for file names, paths, file URIs and command lines."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _SPECIAL_ON_WINDOWS = re.compile(
 
 
 def is_plain_name(name: str) -> bool:
-    """Return whether a text names one entry of a folder and nothing else.
+    """Return whether a string names exactly one entry of a folder.
 
     On Windows, ``a.`` and ``a::$DATA`` are other names of ``a``, and ``nul.txt`` is a device.
     """

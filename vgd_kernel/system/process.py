@@ -95,7 +95,6 @@ class Process:
     """
 
     def __init__(self, popen: subprocess.Popen[bytes]) -> None:
-        """Start waiting for the exit of a process."""
         self.popen = popen
         self.pid = popen.pid
         self.stdin: asyncio.StreamWriter | None = None
@@ -299,7 +298,7 @@ def pid_exists(pid: int) -> bool:
 
 
 def descendants(pid: int) -> list[psutil.Process]:
-    """Return all that a process has started; these handles are safe from the reuse of ids."""
+    """Return all descendants of a process, as handles that are safe from PID reuse."""
     import psutil
 
     try:
@@ -322,7 +321,7 @@ def kill_all(processes: Iterable[psutil.Process]) -> list[psutil.Process]:
 
 
 def end_children(pid: int) -> None:
-    """Kill all that a process has started, including what is started meanwhile."""
+    """Kill all descendants of a process, including those that start meanwhile."""
     import psutil
 
     while killed := kill_all(descendants(pid)):
@@ -330,7 +329,7 @@ def end_children(pid: int) -> None:
 
 
 def end_tree(pid: int) -> None:
-    """Kill a process and all that it has started, in whatever sessions they run."""
+    """Kill a process and all of its descendants, in any session."""
     import psutil
 
     with suppress(psutil.NoSuchProcess):
@@ -372,15 +371,15 @@ def venv_python(folder: Path) -> Path:
 
 
 def restart_delay_s(failures: int) -> float:
-    """Return how long to wait before a restart, after so many ends in quick succession."""
+    """Return the delay before a restart, after a number of failures in quick succession."""
     return 0.0 if failures <= 3 else backoff_s(failures - 4, 1.0, 30.0)
 
 
 class Restarts:
-    """Paces the restarts of a process: at once at first, later and later if it keeps dying."""
+    """Restart backoff for a process: immediate at first, then slower if it keeps failing."""
 
     def __init__(self, steady_s: float) -> None:
-        """Take how long a process must have lived for its earlier failures to be forgotten."""
+        """Earlier failures are forgotten once a process has lived for ``steady_s``."""
         self._steady_s = steady_s
         self._started_s = 0.0
         self._failures = 0

@@ -1,4 +1,4 @@
-"""How long to wait before trying again."""
+"""Retry delays: exponential backoff and the ``Retry-After`` header."""
 
 from __future__ import annotations
 

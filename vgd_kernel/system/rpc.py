@@ -41,7 +41,6 @@ class FramedStream:
     """Both directions of a connection; a subclass adds the encoding of its protocol."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Wrap an open connection."""
         self.reader = reader
         self.writer = writer
 
@@ -67,20 +66,16 @@ class PendingRequests:
     """
 
     def __init__(self, first_number: int = 1) -> None:
-        """Begin without requests."""
         self._numbers = itertools.count(first_number)
         self._futures: dict[Hashable, asyncio.Future[Any]] = {}
 
     def __len__(self) -> int:
-        """Return how many requests are waiting."""
         return len(self._futures)
 
     def __iter__(self) -> Iterator[Hashable]:
-        """Iterate over the keys of the waiting requests."""
         return iter(tuple(self._futures))
 
     def next_number(self) -> int:
-        """Return an unused request number."""
         return next(self._numbers)
 
     def add(self, key: Hashable) -> asyncio.Future[Any]:
@@ -116,6 +111,5 @@ class PendingRequests:
             self.settle(key, error=make_error())
 
     def cancel_all(self) -> None:
-        """Cancel every request."""
         for future in self._futures.values():
             future.cancel()

@@ -1,4 +1,4 @@
-"""Signals between our processes.
+"""Portable signals between VisualGridDev's processes.
 
 On Windows, `os.kill` ends a process without running its handlers, so a worker could not save its
 state. There, a process that handles a signal waits for a named event, which `send_signal` sets.
@@ -113,8 +113,7 @@ def treat_termination_as_interrupt() -> None:
 def start_cpu_ticks(interval_s: float) -> int | None:
     """Signal the main thread, which must be the caller, after each interval of CPU time.
 
-    Returns:
-        The signal; None if somebody else uses it or the system has none (Windows).
+    Return the signal, or None if other code uses it or the system has none (Windows).
     """
     if sys.platform == "win32":
         return None
@@ -136,7 +135,7 @@ def stop_cpu_ticks() -> None:
 
 
 def _have_a_turn(number: int, frame: object) -> None:
-    """Do nothing: before a function begins, other threads have a turn and exceptions are raised."""
+    """Do nothing; entering a function lets threads switch and pending exceptions be raised."""
 
 
 def on_stop_request(stop: Callable[[], None]) -> None:

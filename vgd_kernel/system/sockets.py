@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     import aiohttp
 
 _GET_ADDRESS, _GET_MASK = 0x8915, 0x891B
-"""What Linux's ``ioctl`` is asked for (netdevice(7)); it refuses elsewhere."""
+"""Linux ``ioctl`` requests (netdevice(7)), which fail on other systems."""
 
 
 def allow_rebinding(listener: socket.socket) -> None:

@@ -27,10 +27,10 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.paths import file_uri
 
 STRICT_SINCE = (3, 37, 0)
-"""The first SQLite with tables that keep to the types of their columns."""
+"""The first version of SQLite with STRICT tables, which enforce column types."""
 
 WAIT_S = 10
-"""Time that a process waits for another one that writes to the same file, in seconds."""
+"""The busy timeout: how long to wait for another writer of the same file."""
 
 ERASE = "PRAGMA secure_delete=ON"
 """A statement that changes no row; a replica that replays it calls `erase_old_content`."""
@@ -44,7 +44,7 @@ Access = Literal["create", "rw", "ro"]
 
 
 class UnwritableError(PlatformError, sqlite3.OperationalError):
-    """What was to be kept could not be written; everything is as it was before."""
+    """A transaction could not be written and was rolled back."""
 
 
 def connect(
@@ -92,7 +92,7 @@ def opened(
 
 
 def lock(path: Path) -> sqlite3.Connection | None:
-    """Hold a file until the connection is closed or the process ends; None when another has it.
+    """Lock a file until the connection closes or the process exits; None if it is locked.
 
     Unlike `vgd_kernel.system.files.lock_file` this works on Windows too, and it both excludes other
     threads and is not inherited by forked children. Earlier releases take the same lock.
@@ -139,42 +139,36 @@ class Sequencer(Protocol):
         """Return when a majority has a transaction on disk; else raise `UnwritableError`."""
 
     def fail(self, reason: str) -> None:
-        """Hear that the file of this server cannot be written: another one has to lead."""
+        """Report that this server's file cannot be written, so another server must lead."""
 
 
 class Rows:
-    """What a cursor gives, read to its end: before that ``RETURNING`` has no right count."""
+    """A fully fetched cursor; with ``RETURNING``, the row count is only right at the end."""
 
     def __init__(self, cursor: sqlite3.Cursor) -> None:
-        """Read a cursor."""
         self._rows = iter(cursor.fetchall())
         self.rowcount = cursor.rowcount
         self.lastrowid = cursor.lastrowid
         self.description = cursor.description
 
     def __iter__(self) -> Iterator[Any]:
-        """Yield the rows that are left."""
         return self._rows
 
     def fetchone(self) -> Any:
-        """Return the next row, None after the last."""
         return next(self._rows, None)
 
     def fetchall(self) -> list[Any]:
-        """Return the rows that are left."""
         return list(self._rows)
 
 
 class Recorder:
-    """Stands for the connection inside of a transaction, and notes what changes something."""
+    """Wraps a connection during a transaction, and records the statements that change data."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
-        """Record on a connection whose transaction has begun."""
         self._connection = connection
         self._statements: list[Statement] = []
 
     def execute(self, sql: str, parameters: Parameters = ()) -> Rows:
-        """Run a statement."""
         rows = Rows(self._connection.execute(sql, parameters))
         if rows.rowcount != 0 and sql.lstrip()[:6].upper() != "SELECT":
             values = dict(parameters) if isinstance(parameters, Mapping) else tuple(parameters)
@@ -182,13 +176,12 @@ class Recorder:
         return rows
 
     def executemany(self, sql: str, rows: Iterable[Parameters]) -> Rows:
-        """Run a statement once for each row of parameters."""
         total = Rows(self._connection.cursor())
         total.rowcount = sum(self.execute(sql, parameters).rowcount for parameters in rows)
         return total
 
     def submit(self, sequencer: Sequencer) -> bool:
-        """Make what was recorded the next entry of the log; False when nothing was changed."""
+        """Append the recorded statements to the log; return False if there are none."""
         if not self._statements:
             return False
         self._connection.execute("UPDATE replica SET applied = applied + 1")
@@ -207,7 +200,7 @@ class Database:
         *,
         sequencer: Sequencer | None = None,
     ) -> None:
-        """Open the file, make it when it is not there, and migrate it.
+        """Open or create the file, and migrate it.
 
         Args:
             path: The file.
@@ -240,7 +233,7 @@ class Database:
             raise _unusable(path, error) from None
 
     def _use_log(self) -> None:
-        """Switch to the write-ahead log, for which SQLite does not wait when others are there."""
+        """Switch to WAL mode. Retry, because SQLite ignores the busy timeout for this."""
         until = time.monotonic() + WAIT_S
         while True:
             try:
@@ -264,7 +257,7 @@ class Database:
             )
         if version < len(migrations):
             with self.transaction() as connection:
-                # another process may have been faster: the version is read anew
+                # read the version again, because another process may have migrated meanwhile
                 for number in range(self._version(), len(migrations)):
                     for statement in _statements(migrations[number]):
                         connection.execute(statement)
@@ -272,7 +265,7 @@ class Database:
 
     @contextmanager
     def transaction(self, *, local: bool = False) -> Iterator[sqlite3.Connection]:
-        """Run statements together: all are kept, or none when one raises.
+        """Run statements in a transaction, which is rolled back if the block raises.
 
         Args:
             local: The rows stay on this server when there are several; see `LOCAL_TABLES`.
@@ -281,7 +274,7 @@ class Database:
             UnwritableError: The disk is full or cannot be written, or too few servers answer.
         """
         if not local and (waited_for := self._sequencer) is not None:
-            waited_for.admit()  # before the lock, so that nobody waits behind us
+            waited_for.admit()  # before the lock, so that other threads are not blocked
         with self._lock:
             sequencer = None if local else self._sequencer
             outcome = "Nothing was changed."
@@ -325,7 +318,7 @@ class Database:
                 return False
 
     def sequence_by(self, sequencer: Sequencer | None) -> None:
-        """Commit on several servers from the next transaction on; with None, here alone."""
+        """Replicate later transactions through a sequencer; None commits only locally."""
         with self._lock:
             self._sequencer = sequencer
 
@@ -340,13 +333,13 @@ class Database:
             return reader.execute(query, parameters).fetchall()
 
     def close(self) -> None:
-        """Close the file; harmless when it is closed."""
+        """Close the file; this does nothing if it is already closed."""
         with self._lock:
             self._connection.close()
 
 
 def _statements(script: str) -> Iterator[str]:
-    """The statements one by one: `executescript` would end the transaction that they are in."""
+    """Split a script into statements, because `executescript` would end the transaction."""
     if sqlite3.sqlite_version_info < STRICT_SINCE:
         script = script.replace(") STRICT, ", ") ").replace(") STRICT", ")")
     statement = ""
@@ -366,7 +359,7 @@ def _code(error: Exception) -> int:
 
 
 def _advice(error: Exception) -> str:
-    """Return what was expected where SQLite gave up, and what to do."""
+    """Return advice on how to fix an SQLite error."""
     match _code(error):
         case sqlite3.SQLITE_FULL:
             return "free up some disk space."

@@ -1,4 +1,4 @@
-"""Background tasks that end together and whose failures are never lost."""
+"""Helpers for asyncio: sets of background tasks, cancellation, timeouts and periodic work."""
 
 from __future__ import annotations
 
@@ -12,10 +12,9 @@ logger = logging.getLogger(__name__)
 
 
 class TaskSet:
-    """Tasks of one owner. Unlike a task group, one that fails does not end the others."""
+    """Tasks that are closed together. Unlike in a task group, a failure is only logged."""
 
     def __init__(self, owner: str) -> None:
-        """Name the owner for the log."""
         self._owner = owner
         self._tasks: set[asyncio.Task[None]] = set()
 
@@ -32,14 +31,14 @@ class TaskSet:
             logger.error("A task in the %s failed", self._owner, exc_info=error)
 
     async def wait(self, timeout_s: float) -> bool:
-        """Wait until all tasks have ended by themselves; False when some have not in time."""
+        """Wait for all tasks to finish; return False on timeout."""
         if not self._tasks:
             return True
         _, left = await asyncio.wait(tuple(self._tasks), timeout=timeout_s)
         return not left
 
     async def close(self) -> None:
-        """Cancel what is left and wait for it; not the task that calls this."""
+        """Cancel the remaining tasks, except the calling one, and wait for them."""
         await cancel_and_wait(*self._tasks - {asyncio.current_task()}, ignore_errors=True)
 
 

@@ -18,7 +18,7 @@ from functools import cache
 _CLONE_FS = 0x200
 
 _NOWHERE = "/proc"
-"""Stands in for a directory that is gone: it has no user files, and none can be created."""
+"""Replaces a deleted directory: it has no user files, and none can be created in it."""
 
 
 @cache
@@ -39,7 +39,7 @@ def _unshare() -> Callable[[int], int] | None:
 
 
 def is_supported() -> bool:
-    """Tell whether a thread can have a working directory of its own."""
+    """Return whether a thread can have its own working directory."""
     return _unshare() is not None
 
 
