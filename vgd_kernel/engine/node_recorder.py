@@ -1,8 +1,9 @@
-"""Records a run node by node, within limits that let it stay on for unattended runs.
+"""Records each node's first and failed messages for run history, within a copy budget.
 
-`Recorder` keeps the newest deliveries of a whole run, and slows every message while it does. This
-one keeps the first messages of each node and those that fail. It uses taps, which it removes from a
-node when the budget is spent, so a long stream soon runs at full speed.
+`Recorder` keeps the newest deliveries of a whole run and slows down every message. This recorder
+removes its taps from a node when the budget is spent, so a long stream soon runs at full speed.
+Unlike the data panel's `services.inspection.retention`, it copies inputs as they arrive and counts
+copies instead of CPU time, because a retry replays exactly these messages.
 """
 
 from __future__ import annotations
@@ -26,13 +27,13 @@ from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred
 logger = logging.getLogger(__name__)
 
 MAX_MESSAGES = 1000
-"""The messages that are kept of each input and output, and the failed ones of each node."""
+"""The maximum number of messages per input and output, and of failed messages per node."""
 
 SAMPLE_MESSAGES = 20
-"""So many are kept even when the size limit is reached."""
+"""The number of messages that are recorded even when the size limit is reached."""
 
 MAX_TEXTS = 20
-"""The errors and the warnings that are kept of each node."""
+"""The maximum number of errors, and of warnings, per node."""
 
 SMALL_BYTES = 64_000
 """A message up to this size is never shortened."""
@@ -82,13 +83,13 @@ class Failure:
 
 @dataclass(slots=True)
 class NodeRecord:
-    """What was seen of one node. The counts include what was not kept.
+    """The recorded activity of one node. The counts include messages that were not stored.
 
     Attributes:
-        received: Messages that it began to handle while it was tapped.
-        sent: Messages that it sent while it was tapped, by output.
-        uncaught: Errors that no catch node took.
-        failed: Those of them that were about a message.
+        received: The messages that it began to handle while it was tapped.
+        sent: The messages that it sent while it was tapped, by output.
+        uncaught: The errors that no catch node handled.
+        failed: The uncaught errors that concerned a message.
     """
 
     inputs: list[Sample] = field(default_factory=list)
@@ -105,7 +106,7 @@ class NodeRecord:
 
 
 class RunRecord:
-    """What was seen of a run, or of one message's way through it.
+    """The recorded activity of a run, or of one message's path through it.
 
     Attributes:
         nodes: The records, by node id.
@@ -166,14 +167,14 @@ class NodeRecorder:
         max_bytes: float,
         always: int = MAX_MESSAGES,
     ) -> None:
-        """Listen to errors and events; `tap` adds the messages.
+        """Subscribe to errors and events; `tap` starts recording messages.
 
         Args:
             run: The run.
             record_for: Returns the record for a ``_msgid``, which may be empty.
             budget: See the attribute.
-            max_bytes: Of a larger message, only the beginning is copied.
-            always: So many messages of each node are recorded even when the budget is spent.
+            max_bytes: A larger message is truncated when it is copied.
+            always: The number of messages per node that are recorded even when the budget is spent.
         """
         self._run = run
         self._record_for = record_for
@@ -204,7 +205,6 @@ class NodeRecorder:
             self._untap(*key)
 
     def stop(self) -> None:
-        """Record nothing more."""
         self._is_on = False
         self._forget()
         self.untap()
@@ -308,7 +308,7 @@ class NodeRecorder:
         node.failures.append(failure)
 
     def _as_it_arrived(self, id: str, msg: Message) -> Sample | None:
-        """Return the copy of a message from before the node changed it, or else a copy of now."""
+        """Return the copy from before the node changed a message, or else a new copy."""
         handling = self._handling.get(id)
         if handling is not None:
             if not handling:
@@ -327,7 +327,7 @@ class NodeRecorder:
         return sample
 
     def __call__(self, event: Event) -> None:
-        """Take warnings, charts, and errors that are not about a message."""
+        """Record warnings, charts, and errors that do not concern a message."""
         if isinstance(event, Displayed):
             self._record_for("").node(event.node).display = event.bundle
         elif isinstance(event, LogRecord) and event.node and event.level in ("warn", "error"):

@@ -1,4 +1,4 @@
-"""Scheduled backups of a hub, which its service makes."""
+"""Runs a hub's scheduled backups in its service."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Passes the start of ``vgd worker`` on to the version that has to run.
+"""Starts the active or trial version of ``vgd worker`` after an upgrade.
 
-The base starts the active version, and whichever of them ran last supervises a trial. Every restart
-begins at the base again, so that it has the same result as a reboot.
+The base installation starts the active version, and whichever of them ran last supervises a trial.
+Every restart begins at the base again, so that it has the same result as a reboot.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ logger = logging.getLogger(__name__)
 
 
 def launch(home: DataDirectory, restart: ProcessRestart) -> None:
-    """Return if this process is to be the worker."""
+    """Replace this process with another version if needed; return if it is to be the worker."""
     versions = Versions(home.folder)
     state = versions.read()
     own = versions.running(state)
@@ -64,7 +64,7 @@ def _why_obsolete(installation: Installation) -> str:
 
 
 def _hand_over(versions: Versions, active: Installation, restart: ProcessRestart) -> str:
-    """Become the active version, or return why that is impossible."""
+    """Replace this process with the active version, or return why that is impossible."""
     logger.info("Starting version %s, which the server installed", active.version)
     for name, before in active.hidden.items():
         if (now := active.base.version_of(name)) not in ("", before):
@@ -80,7 +80,7 @@ def _hand_over(versions: Versions, active: Installation, restart: ProcessRestart
 
 
 def _try(versions: Versions, state: State, home: DataDirectory, restart: ProcessRestart) -> str:  # noqa: RET503
-    """Become the supervisor of the trial, or return why it is over."""
+    """Supervise the trial, or return why it has ended."""
     trial = state.trial
     assert trial is not None
     if trial.has_started:

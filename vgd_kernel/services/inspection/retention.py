@@ -1,16 +1,17 @@
-"""Retains the last inputs, outputs and errors of every node, within limits of time and memory.
+"""Retains the latest inputs, outputs and errors of every node, within time and memory limits.
 
-A message is copied when it is sent, before another node can change it. The copy is an output of
-its sender and an input of its receivers.
+A message is copied when it is sent, before another node can change it. The copy serves as an output
+of its sender and an input of its receivers. Run history needs the *first* messages as they arrive
+instead, so it uses `engine.node_recorder`.
 
-**Time.** The first messages of every port are always copied. After those, a port goes on while a
-budget of processor time lasts and no burst is passing. Then it is *paused*, which gives it back the
-code that it has when nobody observes. It is resumed for the last messages of a burst
-(`engine.scheduling.burst_end`). While a canvas is attached, the budget grows by `TIME_SHARE` and
-paused ports are sampled; without one it does not, so a long run pays nothing.
+**Time.** The first messages of every port are always copied. After those, copying continues while a
+CPU time budget lasts and no burst is passing. Then the port is *paused*, which restores its
+unobserved code. It resumes for the last messages of a burst (`engine.scheduling.burst_end`). While
+a canvas is attached, the budget grows by `TIME_SHARE` and paused ports are sampled; without a
+canvas it does not grow, so a long run pays nothing.
 
-**Memory.** Above the limit, earlier messages are dropped first. Then the last message of a port is
-cut to its beginning, oldest first. Numbers and counts always tell what is missing.
+**Memory.** Above the limit, earlier messages are dropped first. Then each port's last message is
+truncated, oldest first. Message numbers and counts always show what is missing.
 """
 
 from __future__ import annotations
@@ -37,25 +38,25 @@ from vgd_kernel.services.inspection.node_data import (
 from vgd_kernel.services.inspection.snapshots import SAMPLE_BYTES, Snapshot
 
 Policy = Literal["attached", "first", "all", "none"]
-"""What is retained: only while a canvas is attached; also the beginning of a run without one; every
-message, whatever it costs; nothing."""
+"""``attached`` retains data only while a canvas is attached, ``first`` also the start of a run
+without one, ``all`` every message at any cost, and ``none`` nothing."""
 
 MAX_MESSAGES = 100
-"""Messages that are retained for each port, the newest."""
+"""The number of most recent messages that are retained for each port."""
 
 MAX_ERRORS = 10
 
 MAX_BYTES = 1024 * 2**20
-"""Memory for one flow in a kernel while a canvas is attached."""
+"""The memory limit for one flow in a kernel while a canvas is attached."""
 
 BACKGROUND_BYTES = 256 * 2**20
-"""The same without a canvas, and on a worker."""
+"""The memory limit without a canvas, and on a worker."""
 
 BUDGET_S = 0.05
-"""Processor time that a run starts with."""
+"""The CPU time budget that a run starts with."""
 
 OVERDRAFT_S = 0.02
-"""By how much the ends of bursts may overdraw the budget."""
+"""The amount by which copying the ends of bursts may exceed the budget."""
 
 TIME_SHARE = 0.003
 SAMPLE_EVERY_S = 0.5
@@ -65,14 +66,14 @@ _FIRST_MESSAGES = 20
 _FIRST_IN_ALL = 2_000
 _SLOW_COPY_S = 0.001
 _BURST = 2_000
-"""A queue of this length holds a burst."""
+"""A queue longer than this indicates a burst."""
 
 _GIVEN = -1
-"""In the place of a port: the messages that a node was handed without a wire."""
+"""The pseudo port number for messages that a node receives without a wire."""
 
 
 class _Record:
-    """A retained message; `message` is made only when somebody asks for it."""
+    """A retained message; `message` is built on demand."""
 
     __slots__ = ("copy", "number", "receivers", "time_s")
 
@@ -87,7 +88,7 @@ class _Record:
 
 
 class _Memory:
-    """The records of a flow, in the order in which they give way."""
+    """The records of a flow, in eviction order."""
 
     def __init__(self) -> None:
         self.max_bytes = BACKGROUND_BYTES
@@ -164,7 +165,7 @@ class _PortLog:
 
     @property
     def needs_all(self) -> bool:
-        """Whether samples would not do, for a port in Node.js."""
+        """Whether a port in Node.js must report every message instead of samples."""
         return self._retention.policy == "all" or self.id in self._retention.complete
 
     def observe(self, *, is_on: bool) -> None:
@@ -175,7 +176,7 @@ class _PortLog:
             node.ports[self.port].observe(self, is_paused=not is_on)
 
     def close(self) -> None:
-        """Let go of the run, and keep the counts as they are."""
+        """Detach from the run, and freeze the counts."""
         node, self._final = self.node, self.state()
         if node is not None and 0 <= self.port < len(node.ports):
             node.ports[self.port].observe(None)
@@ -191,7 +192,7 @@ class _PortLog:
 
 
 class _NodeLog:
-    """All that is retained of one node."""
+    """The retained data of one node."""
 
     __slots__ = ("display", "error_count", "errors", "failed", "is_earlier", "ports")
 
@@ -234,7 +235,7 @@ class _Nodes(dict[str, _NodeLog]):
 
 
 class Retention:
-    """The retained data of one flow, run after run; a `DataSource`. All calls on the runs' loop.
+    """The retained data of one flow across runs; a `DataSource`. Use it on the runs' loop.
 
     A new run replaces the data of its nodes. Nodes that are not part of it keep theirs.
 
@@ -245,7 +246,6 @@ class Retention:
     """
 
     def __init__(self) -> None:
-        """Retain nothing yet."""
         self.policy: Policy = "attached"
         self.run_id = ""
         self.complete: set[str] = set()
@@ -268,7 +268,7 @@ class Retention:
         return with_subflow_outputs(self._nodes, containers, node)
 
     def is_of_last_run(self, node: str) -> bool:
-        """Tell whether the data of a node is from the last run."""
+        """Return whether a node's data is from the last run."""
         return node in self._nodes and not self._nodes[node].is_earlier
 
     def displays(self) -> list[Displayed]:
@@ -278,7 +278,7 @@ class Retention:
     # Runs and canvases
 
     def prepare(self, run: Run) -> None:
-        """Take a run before its nodes start."""
+        """Attach to a run before its nodes start."""
         self._stop()
         self._run, self.run_id = run, run.id
         for id, log in tuple(self._nodes.items()):
@@ -288,18 +288,18 @@ class Retention:
         self._adjust()
 
     def end(self) -> None:
-        """Let go of the run; its data stays."""
+        """Detach from the run, and keep its data."""
         self._stop()
         if self._run is not None:
             self._containers, self._run = self._run.containers, None
 
     def attach(self) -> None:
-        """Note that a canvas shows the flow, until `detach`."""
+        """Register a canvas that shows the flow, until `detach`."""
         self._canvases += 1
         self._adjust()
 
     def detach(self) -> None:
-        """Note that a canvas has gone."""
+        """Unregister a canvas."""
         self._canvases -= 1
         self._adjust()
 
@@ -318,7 +318,7 @@ class Retention:
         self.detach()
 
     def renew(self) -> None:
-        """Restore the budget and resume all ports, for an action of a user."""
+        """Restore the budget and resume all ports after a user action."""
         self._budget_s = BUDGET_S
         self._resume(1)
 
@@ -410,7 +410,7 @@ class Retention:
     def take_stream(
         self, port: _PortLog, msgs: Sequence[Message], entries: list[Any] | None
     ) -> None:
-        """Take a batch of a long stream; the last one comes with its entries for the queue."""
+        """Copy a batch of a long stream; the last batch comes with its queue entries."""
         run, is_affordable = self._run, self._budget_s > -OVERDRAFT_S
         if run is None:
             return
@@ -424,7 +424,7 @@ class Retention:
             self.take(port, msgs[-TAIL:])
 
     def _max_bytes(self, msg: Message) -> int:
-        """Return the largest size that is copied whole; tables are cheaper than objects."""
+        """Return the largest size that is copied in full; tables are cheaper than objects."""
         limit = self._memory.max_bytes
         return limit if self.policy == "all" or hasattr(msg.get("payload"), "iloc") else limit // 4
 

@@ -1,10 +1,10 @@
-"""HTTP requests and WebSockets carried to an application in another process, as ASGI events.
+"""Forwards HTTP requests and WebSockets to an application in another process, as ASGI events.
 
-The application sees the caller's own address and headers, and bodies stream in both directions.
+The application sees the caller's address and headers, and bodies stream in both directions.
 
-A frame is four bytes of length, a JSON object, and as many bytes as its ``size`` says. A connection
-carries one request at a time: a frame of the type ``open``, then the events of both sides. It is
-used again after a complete HTTP exchange. Closing it means that the caller has left.
+A frame is a four-byte length, a JSON object, and as many bytes as its ``size`` specifies. A
+connection carries one request at a time: a frame of type ``open``, then the events of both sides.
+It is reused after a complete HTTP exchange. Closing it means that the caller has disconnected.
 """
 
 from __future__ import annotations
@@ -195,10 +195,10 @@ class Tunnel:
 
 
 async def open_tunnel(host: str, port: int, token: str, ssl: Any = None) -> Streams:
-    """Connect to a process that serves tunnels, and show its token.
+    """Connect to a process that serves tunnels, and authenticate with its token.
 
     Raises:
-        OSError: It is not there, or does not accept the token.
+        OSError: The process is unreachable, or rejects the token.
     """
     return await enter_tunnel(await asyncio.open_connection(host, port, ssl=ssl), token)
 
@@ -276,7 +276,7 @@ class _Request:
             await self._events.put(event)
 
     def end(self) -> None:
-        """Tell the application that the caller has left, after what it has yet to read."""
+        """Report the caller's disconnect to the application, after the unread events."""
         self._has_ended = True
         if self._events.empty():
             self._events.put_nowait(self._disconnect)
