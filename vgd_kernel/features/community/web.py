@@ -23,7 +23,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.answers import Receive, Send
 from vgd_kernel.services.network.layers import NEXT, adding_headers
-from vgd_kernel.services.network.tunnel import MOST_IDLE, Streams, refuse
+from vgd_kernel.services.network.tunnel import MAX_IDLE, Streams, refuse
 from vgd_kernel.system.sockets import connect_privately
 
 ADMIN_S = 30.0
@@ -68,7 +68,7 @@ class Relay:
         """Take the server's address."""
         self._address = address
         self._idle: list[Streams] = []
-        self._most_idle = MOST_IDLE
+        self._most_idle = MAX_IDLE
         self.identify: Callable[[Any], Awaitable[dict[str, Any]]] | None = None
         self.handover = Handover()
 

@@ -63,12 +63,12 @@ SAMPLE_EVERY_S = 0.5
 LEASE_S = 15.0
 
 _FIRST_MESSAGES = 20
-_FIRST_IN_ALL = 2_000
+_FIRST_TOTAL = 2_000
 _SLOW_COPY_S = 0.001
 _BURST = 2_000
 """A queue longer than this indicates a burst."""
 
-_GIVEN = -1
+_NO_WIRE = -1
 """The pseudo port number for messages that a node receives without a wire."""
 
 
@@ -155,7 +155,7 @@ class _PortLog:
         node, port = self.node, self.port
         if node is None:
             return self._final
-        if port == _GIVEN:
+        if port == _NO_WIRE:
             return node.extra - node.from_former_wires, (self.id,)
         if port >= len(node.plan.wires):
             return (self.records[-1].number if self.records else 0), ()
@@ -170,7 +170,7 @@ class _PortLog:
 
     def observe(self, *, is_on: bool) -> None:
         node = self.node
-        if node is not None and self.port == _GIVEN:
+        if node is not None and self.port == _NO_WIRE:
             node.on_given = self.sent if is_on else None
         elif node is not None and self.port < len(node.ports):
             node.ports[self.port].observe(self, is_paused=not is_on)
@@ -218,12 +218,12 @@ class _Nodes(dict[str, _NodeLog]):
                 count, receivers = port.state()
                 if count and node in receivers:
                     messages = [each.message for each in port.records if node in each.receivers]
-                    origin = "" if port.port == _GIVEN else port.id
+                    origin = "" if port.port == _NO_WIRE else port.id
                     inputs.append(PortData(count, messages, max(0, port.port), origin))
         outputs = [
             PortData(port.state()[0], [each.message for each in port.records], number)
             for number, port in log.ports.items()
-            if number != _GIVEN
+            if number != _NO_WIRE
         ]
         failed = {record.number: record.message for record in log.failed}
         errors = [NodeError(text, time_s, failed.get(n)) for text, time_s, n in log.errors]
@@ -372,11 +372,11 @@ class Retention:
         """Observe a node that starts, or has new ports."""
         assert self._run is not None, "only a run reports its nodes"
         log = self._nodes.get(node.id)
-        if log is not None and log.ports[_GIVEN].node is not node:
+        if log is not None and log.ports[_NO_WIRE].node is not node:
             self._forget(node.id)
         log = self._nodes.get(node.id) or self._nodes.setdefault(node.id, _NodeLog(node.errors))
-        free = max(1, min(_FIRST_MESSAGES, _FIRST_IN_ALL // self._run.node_count))
-        for number in range(_GIVEN, len(node.plan.wires)):
+        free = max(1, min(_FIRST_MESSAGES, _FIRST_TOTAL // self._run.node_count))
+        for number in range(_NO_WIRE, len(node.plan.wires)):
             if number not in log.ports:
                 log.ports[number] = _PortLog(self, node, number, free)
             log.ports[number].observe(is_on=True)

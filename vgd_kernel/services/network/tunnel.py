@@ -28,13 +28,13 @@ logger = logging.getLogger(__name__)
 Event = dict[str, Any]
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
-MOST_IDLE = 64
+MAX_IDLE = 64
 """Idle connections that stay open to one process."""
 
 QUEUED_EVENTS = 4
 """Events that wait for an application; beyond these the caller has to wait."""
 
-LARGEST_HEAD_BYTES = 16 * 1024 * 1024
+MAX_HEAD_BYTES = 16 * 1024 * 1024
 """Largest JSON object of a frame; a list of all routes is the longest one."""
 
 HELLO_LIMIT_S = 5.0
@@ -73,7 +73,7 @@ async def read_frame(reader: asyncio.StreamReader, *, has_body: bool = True) -> 
         reader: The connection.
         has_body: False for a peer that has not shown its token yet.
     """
-    if (head := await read_framed(reader, LARGEST_HEAD_BYTES)) is None:
+    if (head := await read_framed(reader, MAX_HEAD_BYTES)) is None:
         return None
     try:
         event: Event = dict(json.loads(head))
@@ -166,7 +166,7 @@ class Tunnel:
             uploading.cancel()
             is_reusable = is_complete and is_uploaded and writer in self._busy
             self._busy.discard(writer)
-            if is_reusable and len(self._idle) < MOST_IDLE:
+            if is_reusable and len(self._idle) < MAX_IDLE:
                 self._idle.append((reader, writer))
             else:
                 writer.close()
@@ -224,8 +224,8 @@ async def listen(token: str, serve: Callable[[Streams], Any]) -> AsyncIterator[i
     async def admit(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer), contextlib.suppress(TimeoutError):
             hello = await asyncio.wait_for(read_frame(reader, has_body=False), HELLO_LIMIT_S)
-            shown = str((hello or {}).get("token", "")).encode(errors="replace")
-            if hmac.compare_digest(shown, token.encode()):
+            presented = str((hello or {}).get("token", "")).encode(errors="replace")
+            if hmac.compare_digest(presented, token.encode()):
                 await serve((reader, writer))
 
     def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
