@@ -13,12 +13,12 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import make_services
 from vgd_kernel.features.libp2p import service
-from vgd_kernel.features.libp2p.census import libp2p_peers
 from vgd_kernel.features.libp2p.identity import take_identity
 from vgd_kernel.features.libp2p.run_services import js_libp2p
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord, StatusChanged
+from vgd_kernel.services.libp2p_peers import libp2p_peers
 from vgd_kernel.services.nodejs.locked import LockedPackages
 from vgd_kernel.settings import Settings
 
@@ -115,11 +115,11 @@ async def test_a_flow_talks_to_a_plain_program_of_js_libp2p(settings):
             assert [visit["answer"] for visit in visits] == ["42"] * len(LISTEN)
             await until(lambda: any("limit of 1048576 bytes" in line for line in flow.log))
 
-            # 2. gossip goes both ways, and the peer stands in the census
-            def census():
+            # 2. gossip goes both ways, and the peer is among the reported connections
+            def connections():
                 return [(each["peer"], each["topics"]) for each in libp2p_peers()[0]["connections"]]
 
-            await until(lambda: (plain["id"], ["questions"]) in census())
+            await until(lambda: (plain["id"], ["questions"]) in connections())
             heard = await flow.ask("publish", payload={"n": 1})
             assert (heard["payload"], heard["peer"]) == ({"n": 1}, plain["id"])
 

@@ -5,7 +5,6 @@ js-libp2p is not part of the wheel; ``vgd libp2p install`` installs it from a lo
 - `model`: the interface that nodes see. `service`: finds js-libp2p and creates peers.
 - `peer`: keeps one process running, and restores what nodes asked of it after a restart.
 - `identity`: the key and certificate that keep a peer's identity across restarts.
-- `census`: the peers of this process, for the view of the mesh.
 """
 
 from vgd_kernel.feature import Feature

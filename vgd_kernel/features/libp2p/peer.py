@@ -10,10 +10,10 @@ from contextlib import closing, suppress
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from vgd_kernel.features.libp2p import census
 from vgd_kernel.features.libp2p.identity import Identity
 from vgd_kernel.features.libp2p.model import MOST_BYTES, Arrival, PeerOptions
 from vgd_kernel.model.errors import PeerError, VgdError
+from vgd_kernel.services.libp2p_peers import update_peer
 from vgd_kernel.services.nodejs.process import Launch, NodeProcess
 from vgd_kernel.system.process import Restarts
 from vgd_kernel.system.rpc import PendingRequests
@@ -151,7 +151,7 @@ class RunningPeer:
         finally:
             process.kill()
             self._process = None
-            census.note(self, {})
+            update_peer(self, {})
         died = f"Node.js {ending.reason}. It is being restarted."
         problem = "" if self._leaving.is_set() else refusals[0] if refusals else died
         self._pending.fail_all(lambda: PeerError(problem or "The peer was stopped."))
@@ -159,7 +159,7 @@ class RunningPeer:
 
     def _change(self, facts: Mapping[str, Any], problem: str) -> None:
         self.facts, self.problem = facts, problem
-        census.note(self, facts)
+        update_peer(self, facts)
         self._settled.set()
         for changed in tuple(self._watchers):
             changed()

@@ -9,9 +9,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.feature import parts
 from vgd_kernel.features.deployments.mesh.startup import open_mesh
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.libp2p_peers import libp2p_peers
 from vgd_kernel.system.files import write_private
 
 if TYPE_CHECKING:
@@ -91,10 +91,7 @@ class WorkerMesh:
             self._on_scheduler(self._scheduler)
 
     def report(self) -> dict[str, Any]:
-        """Return this worker's connections and their quality, for the server's network view.
-
-        A feature with connections of its own adds them by ``report()`` in its ``census.py``.
-        """
+        """Return this worker's connections and their quality, for the server's network view."""
         links = {} if self._exchange is None else self._exchange.links
         return {
             "neighbours": [] if self.mesh is None else self.mesh.scout.measurements(),
@@ -107,7 +104,7 @@ class WorkerMesh:
                 }
                 for peer, link in links.items()
             ],
-            **{key: value for part in parts("census") for key, value in part.report().items()},
+            "libp2p": libp2p_peers(),
         }
 
     async def close(self) -> None:

@@ -1,4 +1,4 @@
-// What a peer says of itself and its connections; ../census.py names the keys.
+// A peer's status and connections; services/libp2p_peers.py lists the keys.
 'use strict';
 
 const MOST_CONNECTIONS = 200;
