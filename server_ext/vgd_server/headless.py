@@ -12,7 +12,7 @@ import json
 import sys
 import tempfile
 
-from vgd_kernel.model.iri_grammar import defer_iri_grammar
+from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
 from vgd_kernel.services.headless import Order
 from vgd_kernel.system.host import use_utf8_streams
 

@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.iri_grammar import defer_iri_grammar
+from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
 from vgd_kernel.services.headless import Order
 from vgd_kernel.settings import identity_folder, read_settings, security_folder, whole_environment
 

@@ -59,7 +59,7 @@ def test_two_workers_do_not_share_a_home(tmp_path):
 def test_no_update_in_a_locked_folder_is_lost(tmp_path):
     def add(_):
         with files.locked_folder(tmp_path):
-            files.write_whole(file, file.read_bytes() + b"\n", sync=False)
+            files.write_atomic(file, file.read_bytes() + b"\n", sync=False)
 
     (file := tmp_path / "lines").touch()
     with ThreadPoolExecutor(4) as pool:

@@ -187,7 +187,7 @@ def test_what_cannot_be_written_is_told_once_on_the_canvas_and_in_the_log(
 
     hand = Hand(kernel.cell(first(), "a"))
     with monkeypatch.context() as patch:
-        patch.setattr("vgd_kernel.notebook.drawn.drafts.write_whole", full)
+        patch.setattr("vgd_kernel.notebook.drawn.drafts.write_atomic", full)
         for number in range(3):
             hand.set("one", x=number)
             kernel.cell(lambda: None, "b")

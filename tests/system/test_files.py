@@ -7,7 +7,7 @@ import threading
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.system.files import atomic_writer, lock_file, locked, write_private, write_whole
+from vgd_kernel.system.files import atomic_writer, lock_file, locked, write_atomic, write_private
 
 
 @pytest.mark.parametrize("mode", [0o600, 0o664, 0o755])
@@ -31,7 +31,7 @@ def test_saving_through_links_keeps_them_and_the_mode(tmp_path, mode):
 def test_a_new_file_gets_the_usual_mode_also_behind_a_dangling_link(tmp_path):
     (tmp_path / "link").symlink_to("new")
     (tmp_path / "plain").touch()
-    write_whole(tmp_path / "link", b"x")
+    write_atomic(tmp_path / "link", b"x")
     assert (tmp_path / "new").read_bytes() == b"x"
     assert (tmp_path / "new").stat().st_mode == (tmp_path / "plain").stat().st_mode
 
@@ -39,7 +39,7 @@ def test_a_new_file_gets_the_usual_mode_also_behind_a_dangling_link(tmp_path):
 def test_content_and_name_are_synced_and_a_failure_leaves_the_old_file(tmp_path, monkeypatch):
     file, synced = tmp_path / "a", []
     monkeypatch.setattr(os, "fsync", lambda descriptor: synced.append(os.fstat(descriptor).st_ino))
-    write_whole(file, b"old")
+    write_atomic(file, b"old")
     assert synced == [file.stat().st_ino, tmp_path.stat().st_ino]
 
     def fail(descriptor):
@@ -47,7 +47,7 @@ def test_content_and_name_are_synced_and_a_failure_leaves_the_old_file(tmp_path,
 
     monkeypatch.setattr(os, "fsync", fail)
     with pytest.raises(OSError, match="no space"):
-        write_whole(file, b"new")
+        write_atomic(file, b"new")
     assert [(each.name, each.read_bytes()) for each in tmp_path.iterdir()] == [("a", b"old")]
 
 
@@ -55,7 +55,7 @@ def test_a_pipe_is_written_to_and_not_replaced(tmp_path):
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     with os.fdopen(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
-        write_whole(pipe, b"x")
+        write_atomic(pipe, b"x")
         assert (reader.read(), pipe.is_fifo()) == (b"x", True)
 
 
@@ -103,7 +103,7 @@ def test_a_draft_has_its_mode_before_any_content_and_replaces_a_leftover(tmp_pat
 def test_syncing_can_be_turned_off(tmp_path, monkeypatch):
     synced = []
     monkeypatch.setattr(os, "fsync", synced.append)
-    write_whole(tmp_path / "hint", b"x", sync=False)
+    write_atomic(tmp_path / "hint", b"x", sync=False)
     assert ((tmp_path / "hint").read_bytes(), synced) == (b"x", [])
 
 

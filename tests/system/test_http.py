@@ -126,6 +126,6 @@ def test_a_strict_limit_holds_for_every_minute():
 
 def test_the_least_recent_client_is_forgotten():
     rate = http.RateLimiter(1)
-    for client in range(http.MOST_CLIENTS + 1):
+    for client in range(http.MAX_CLIENTS + 1):
         rate.count(str(client), 0)
     assert (rate.wait_s("0", 0), rate.wait_s("1", 0)) == (0, 60)

@@ -120,7 +120,7 @@ def test_end_tree_reaches_descendants_in_other_sessions():
     with process.spawn(command, stdout=PIPE) as child:
         grandchild = psutil.Process(int(child.stdout.readline()))
         assert process.descendants(child.pid) == [grandchild]
-        process.end_tree(child.pid)
+        process.kill_tree(child.pid)
         assert child.wait() == -signal.SIGKILL
     assert not process.runs(grandchild)
 

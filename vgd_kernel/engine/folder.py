@@ -43,7 +43,7 @@ READING: tuple[Access, ...] = ("read",)
 APPENDING: tuple[Access, ...] = ("read", "append")
 ANY_ACCESS: tuple[Access, ...] = ("read", "append", "write")
 
-MOST_WARNINGS = 100
+MAX_WARNINGS = 100
 """Warnings per run; paths from messages could otherwise flood the log."""
 
 logger = logging.getLogger(__name__)
@@ -247,13 +247,13 @@ class RunFolder:
         expected: str = "the file next to the flow",
     ) -> None:
         problem = file_problem(seen, expected, action)
-        if len(self.notices) < MOST_WARNINGS:
+        if len(self.notices) < MAX_WARNINGS:
             self.notices.setdefault(name, problem)
         self.warn(f"{seen}. Relative paths are resolved from the flow's folder. {action}")
 
     def warn(self, text: str) -> None:
         """Log a warning once."""
-        if text not in self._warned and len(self._warned) < MOST_WARNINGS:
+        if text not in self._warned and len(self._warned) < MAX_WARNINGS:
             self._warned.add(text)
             if self.on_warning is not None:
                 self.on_warning(text)

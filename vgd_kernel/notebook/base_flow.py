@@ -50,7 +50,7 @@ from vgd_kernel.notebook.node_ref import (
 )
 from vgd_kernel.notebook.revisions import Differences, Revisions, revision_store
 from vgd_kernel.services.revisions import FlowRevision
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import write_atomic
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas import Canvas
@@ -166,7 +166,7 @@ class BaseFlow(FlowDocument):
             raise FileNotFoundError(
                 errno.ENOENT, "The folder does not exist. Create it first", str(file.parent)
             )
-        write_whole(file, self._shareable(file).to_json().encode())
+        write_atomic(file, self._shareable(file).to_json().encode())
         self.path, self._file, self._generated = file, None, None
         self.source_file()
         if self._drawn is not None and self._loaded and file.resolve() == self._loaded.resolve():

@@ -14,7 +14,7 @@ from vgd_kernel.model.document.cases import FlowCase, add_case, parse_case
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.notebook.cards import card, label_of
 from vgd_kernel.notebook.loop import engine_loop
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import write_atomic
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -138,7 +138,7 @@ class FlowRecording(Sequence[Delivery]):
     def save(self, path: str | Path) -> Path:
         """Save the recording to a file atomically, and return the path."""
         file = Path(path)
-        write_whole(file, json.dumps(self.stop().data.to_json(), ensure_ascii=False).encode())
+        write_atomic(file, json.dumps(self.stop().data.to_json(), ensure_ascii=False).encode())
         return file
 
     @classmethod

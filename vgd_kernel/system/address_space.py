@@ -27,7 +27,7 @@ def address_limit_bytes() -> float:
     return math.inf if limit == posix.RLIM_INFINITY else limit
 
 
-def save_addresses(environment: Mapping[str, str]) -> None:
+def limit_reservations(environment: Mapping[str, str]) -> None:
     """Under a tight limit, keep later threads, libraries and processes from reserving much."""
     if address_limit_bytes() > _TIGHT_BYTES:
         return

@@ -129,7 +129,7 @@ def _set_permissions(descriptor: int, mode: int, old: os.stat_result | None) -> 
         os.fchmod(descriptor, mode)
 
 
-def write_whole(file: Path, data: bytes, *, sync: bool = True) -> None:
+def write_atomic(file: Path, data: bytes, *, sync: bool = True) -> None:
     """Replace a file's content atomically, keeping its links, mode and owner."""
     with atomic_writer(file, sync=sync) as stream:
         stream.write(data)

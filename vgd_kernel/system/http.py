@@ -23,7 +23,7 @@ LOOPBACK = "127.0.0.1"
 ANY_ADDRESS = {"": LOOPBACK, "0.0.0.0": LOOPBACK, "::": "::1"}  # noqa: S104 - only read
 """The wildcard addresses, each with the address that reaches its listener on the same machine."""
 
-MOST_CLIENTS = 10_000
+MAX_CLIENTS = 10_000
 """The number of clients that a `RateLimiter` tracks before it evicts the least recent."""
 
 _DEFAULT_PORTS = {"http": 80, "https": 443}
@@ -126,9 +126,9 @@ async def read_limited(chunks: AsyncIterable[bytes], limit: int, too_large: Exce
 class TooLargeError(FlowError):
     """A request body exceeds the size limit."""
 
-    def __init__(self, size: int | None, most: int) -> None:
+    def __init__(self, size: int | None, limit: int) -> None:
         seen = "the body" if size is None else f"a body of {size:,} bytes"
-        super().__init__(f"request entity too large: {seen}; expected at most {most:,} bytes.")
+        super().__init__(f"request entity too large: {seen}; expected at most {limit:,} bytes.")
 
 
 async def read_all(
@@ -190,5 +190,5 @@ class RateLimiter:
         while slots[0] < now_s:
             slots.popleft()
         clients[client] = slots
-        while len(clients) > MOST_CLIENTS or next(iter(clients.values()))[-1] < now_s:
+        while len(clients) > MAX_CLIENTS or next(iter(clients.values()))[-1] < now_s:
             clients.popitem(last=False)

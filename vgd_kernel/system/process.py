@@ -230,7 +230,7 @@ def kill_group(child: subprocess.Popen[Any]) -> None:
 
 
 @contextmanager
-def lifeline(group: int) -> Iterator[None]:
+def parent_watch(group: int) -> Iterator[None]:
     """Kill a process group if this process dies during the block, for example by ``kill -9``.
 
     A child cannot be relied on to notice: Node.js exits when its channel closes, but not while its
@@ -320,7 +320,7 @@ def kill_all(processes: Iterable[psutil.Process]) -> list[psutil.Process]:
     return killed
 
 
-def end_children(pid: int) -> None:
+def kill_descendants(pid: int) -> None:
     """Kill all descendants of a process, including those that start meanwhile."""
     import psutil
 
@@ -328,14 +328,14 @@ def end_children(pid: int) -> None:
         psutil.wait_procs(killed, timeout=1)
 
 
-def end_tree(pid: int) -> None:
+def kill_tree(pid: int) -> None:
     """Kill a process and all of its descendants, in any session."""
     import psutil
 
     with suppress(psutil.NoSuchProcess):
         process = psutil.Process(pid)
         process.suspend()  # or it would replace its children, or report that they have died
-        end_children(pid)
+        kill_descendants(pid)
         process.kill()
 
 
@@ -350,7 +350,7 @@ def replace_process(
     Raises:
         OSError: The program cannot be started.
     """
-    end_children(os.getpid())
+    kill_descendants(os.getpid())
     for stream in (sys.stdout, sys.stderr):
         with suppress(OSError, ValueError):
             stream.flush()

@@ -120,9 +120,9 @@ def start_cpu_ticks(interval_s: float) -> int | None:
     if not (hasattr(signal, "setitimer") and hasattr(signal, "SIGVTALRM")):
         return None
     if signal.getsignal(signal.SIGVTALRM) is signal.SIG_DFL:
-        signal.signal(signal.SIGVTALRM, _have_a_turn)
+        signal.signal(signal.SIGVTALRM, _on_tick)
         atexit.register(stop_cpu_ticks)  # the handler ends before
-    if signal.getsignal(signal.SIGVTALRM) is not _have_a_turn:
+    if signal.getsignal(signal.SIGVTALRM) is not _on_tick:
         return None
     signal.setitimer(signal.ITIMER_VIRTUAL, interval_s, interval_s)
     return signal.SIGVTALRM
@@ -134,7 +134,7 @@ def stop_cpu_ticks() -> None:
         signal.setitimer(signal.ITIMER_VIRTUAL, 0)
 
 
-def _have_a_turn(number: int, frame: object) -> None:
+def _on_tick(number: int, frame: object) -> None:
     """Do nothing; entering a function lets threads switch and pending exceptions be raised."""
 
 

@@ -50,13 +50,13 @@ def interface_addresses() -> Iterator[tuple[str, str, int]]:
                 if each.family == socket.AF_INET and each.netmask:
                     yield name, f"{each.address}/{each.netmask}", 0
         return
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         for _, name in socket.if_nameindex():
-            given = struct.pack("256s", name.encode()[:15])
+            request = struct.pack("256s", name.encode()[:15])
             try:
                 address, mask = (
-                    socket.inet_ntoa(posix.ioctl(asked, what, given)[20:24])
-                    for what in (_GET_ADDRESS, _GET_MASK)
+                    socket.inet_ntoa(posix.ioctl(probe, command, request)[20:24])
+                    for command in (_GET_ADDRESS, _GET_MASK)
                 )
             except OSError:
                 continue  # it has none
@@ -64,8 +64,8 @@ def interface_addresses() -> Iterator[tuple[str, str, int]]:
     table = Path("/proc/net/if_inet6")
     for line in table.read_text(encoding="utf-8").splitlines() if table.exists() else ():
         address, index, bits, _, _, name = line.split()
-        found = IPv6Address(int(address, 16))
-        yield name, f"{found}/{int(bits, 16)}", int(index, 16) if found.is_link_local else 0
+        ipv6 = IPv6Address(int(address, 16))
+        yield name, f"{ipv6}/{int(bits, 16)}", int(index, 16) if ipv6.is_link_local else 0
 
 
 def pipe_address(name: str) -> str:

@@ -221,7 +221,7 @@ class Database:
             raise _unusable(path, error) from None
         try:
             path.chmod(0o600)
-            self._use_log()
+            self._enable_wal()
             self._connection.execute("PRAGMA synchronous=FULL")
             self._connection.execute("PRAGMA foreign_keys=ON")
             self._migrate(migrations)
@@ -232,7 +232,7 @@ class Database:
             self._connection.close()
             raise _unusable(path, error) from None
 
-    def _use_log(self) -> None:
+    def _enable_wal(self) -> None:
         """Switch to WAL mode. Retry, because SQLite ignores the busy timeout for this."""
         until = time.monotonic() + WAIT_S
         while True:

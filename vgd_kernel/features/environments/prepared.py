@@ -19,7 +19,7 @@ from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.uv import PackageError, has_uv
 from vgd_kernel.features.environments.wheels import install, missing_wheels, unpack
 from vgd_kernel.model.python.environment import Entries, Installation
-from vgd_kernel.system.files import atomic_writer, locked_folder, sync_folder, write_whole
+from vgd_kernel.system.files import atomic_writer, locked_folder, sync_folder, write_atomic
 from vgd_kernel.system.live_files import SIDE_FILES, file_digest
 from vgd_kernel.system.tasks import TaskSet
 
@@ -125,7 +125,7 @@ class Prepared:
                                 (folder / side).unlink(missing_ok=True)
                         _copy(self.files / name, folder / name)
                 if before != self.bundle.files:
-                    write_whole(folder / _PLACED, json.dumps(self.bundle.files).encode())
+                    write_atomic(folder / _PLACED, json.dumps(self.bundle.files).encode())
         except OSError as error:
             raise PackageError(
                 f"The flow's files cannot be written: {error}. Start the worker in a writable "

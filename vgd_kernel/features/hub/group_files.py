@@ -6,7 +6,7 @@ from pathlib import Path, PurePosixPath
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import write_atomic
 
 MOST_BYTES = 25_000_000
 """Of one file; it travels as one JSON text, which each server on its way holds in memory."""
@@ -70,7 +70,7 @@ class GroupFiles:
         check_size(path, len(content))
         try:
             file.resolve().parent.mkdir(parents=True, exist_ok=True)
-            write_whole(file, content)
+            write_atomic(file, content)
         except OSError as error:
             raise FlowError(
                 f"Cannot write {path}: {error.strerror}. Choose another path, or free some space."

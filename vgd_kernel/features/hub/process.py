@@ -41,7 +41,7 @@ LOG_LINES = 12
 
 def jupyter_command(module: str) -> list[str]:
     """Return what runs ``main`` of a module, 2 s sooner than its own program would."""
-    later = "from vgd_kernel.model.iri_grammar import defer_iri_grammar as d; d()"
+    later = "from vgd_kernel.model.python.iri_grammar import defer_iri_grammar as d; d()"
     return [sys.executable, "-P", "-c", f"{later}; from {module} import main; main()"]
 
 

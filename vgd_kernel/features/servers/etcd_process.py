@@ -16,7 +16,7 @@ from vgd_kernel.features.servers.etcd import Etcd, Json
 from vgd_kernel.features.servers.keys import Keys
 from vgd_kernel.features.servers.log import MAX_ENTRY_BYTES
 from vgd_kernel.features.servers.seat import CLIENTS, MEMBERS, Address, Seat
-from vgd_kernel.system.process import lifeline, spawn, wait_or_kill
+from vgd_kernel.system.process import parent_watch, spawn, wait_or_kill
 from vgd_kernel.system.retry import backoff_s
 
 LOOK_S = 0.2
@@ -101,7 +101,7 @@ class EtcdProcess:
             # in its own session: Ctrl+C is for the server, which still has to resign
             process = spawn(command, env=_environment(), stdout=log, stderr=log)
         self.pid, has_vote = process.pid, False
-        with lifeline(process.pid):
+        with parent_watch(process.pid):
             try:
                 while process.poll() is None and not stop.wait(LOOK_S):
                     has_vote = has_vote or self._claim_vote()

@@ -10,12 +10,12 @@ from vgd_kernel.settings import (
     Settings,
     whole_environment,
 )
-from vgd_kernel.system.address_space import save_addresses
+from vgd_kernel.system.address_space import limit_reservations
 
 
 def services(settings: Settings) -> dict[type, object]:
     """Return the implementation of each protocol."""
-    save_addresses(whole_environment())  # before the run starts threads and loads pandas
+    limit_reservations(whole_environment())  # before the run starts threads and loads pandas
     return {Publishing: Late(_publishing), Planner: Late(lambda: _planner(settings))}
 
 

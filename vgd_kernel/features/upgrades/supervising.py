@@ -67,7 +67,7 @@ class Supervisor:
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, stop)
         relay = asyncio.ensure_future(self._relay_log(child))
-        with process.lifeline(child.pid):
+        with process.parent_watch(child.pid):
             if failure := await self._judge(child, relay) or self._commit():
                 roll_back(self._versions, self._state, failure)
                 leftovers = process.descendants(child.pid)

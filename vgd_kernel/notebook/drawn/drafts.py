@@ -22,7 +22,7 @@ from vgd_kernel.notebook.drawn.contents import Contents
 from vgd_kernel.notebook.drawn.notebook import Notebook, kernel_id
 from vgd_kernel.notebook.drawn.record import Record, digest
 from vgd_kernel.settings import read_settings, secrets_folder
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import write_atomic
 
 Delivery = Literal["metadata", "output", "none"]
 """Where the front end has the record, and so how it gets into the file."""
@@ -55,7 +55,7 @@ def write_draft(notebook: Notebook, draft: Draft) -> None:
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     if not file.exists():
         _prune(file.parent)
-    write_whole(file, _unwritten[file])
+    write_atomic(file, _unwritten[file])
     del _unwritten[file]
 
 

@@ -14,7 +14,7 @@ from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.notebook.drawn.edits import count
 from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.services.inspection import Ask
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import write_atomic
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.drawn.drawn import Drawn
@@ -150,7 +150,7 @@ def rewrite(drawn: Drawn) -> dict[str, str]:
     )  # fmt: skip
     if loads_file:
         entries = secret_store(flow.registry).take_out(flow.canonical(), path)
-        write_whole(path, FlowDocument(entries).to_json().encode())
+        write_atomic(path, FlowDocument(entries).to_json().encode())
     return {"before": before, "after": after, "file": path.name if loads_file else ""}
 
 

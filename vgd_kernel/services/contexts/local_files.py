@@ -20,7 +20,7 @@ from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.runtime.context_stores import ScopeId
 from vgd_kernel.services.contexts.write_behind import WriteBehind
 from vgd_kernel.system.encodings import marked_encoding
-from vgd_kernel.system.files import file_stamp, write_whole
+from vgd_kernel.system.files import file_stamp, write_atomic
 
 logger = logging.getLogger(__name__)
 
@@ -144,7 +144,7 @@ class LocalFiles:
                     path.parent.rmdir()
             else:
                 path.parent.mkdir(parents=True, exist_ok=True)
-                write_whole(path, data)
+                write_atomic(path, data)
             self._stamps[scope] = file_stamp(path)
 
 

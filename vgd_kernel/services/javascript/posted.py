@@ -30,7 +30,7 @@ import psutil  # type: ignore[import-untyped]
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.javascript.mailbox import CHUNK_UNITS, Mailbox
 from vgd_kernel.services.javascript.v8 import BOOT, FLAGS, EndedError, missing
-from vgd_kernel.system.thread_stack import thread_stack_bytes
+from vgd_kernel.system.host import thread_stack_bytes
 
 _SCRIPTS = ("realms.js", "posted.js")
 

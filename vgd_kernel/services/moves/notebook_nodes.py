@@ -16,7 +16,7 @@ from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.moves.move import Move, relative
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import write_atomic
 
 logger = logging.getLogger(__name__)
 
@@ -101,5 +101,5 @@ def _retarget_file(file: Path, move: Move, root: Path) -> None:
         return
     if not os.access(file, os.W_OK):
         raise PermissionError("the file is read-only")
-    write_whole(file, FileStyle(source).write(updated).encode())
+    write_atomic(file, FileStyle(source).write(updated).encode())
     logger.info("Updated the notebook nodes of %s: %s moved to %s.", file, move.old, move.new)

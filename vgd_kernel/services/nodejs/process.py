@@ -27,7 +27,7 @@ from vgd_kernel.services.nodejs.channel import Channel
 from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.executable import NodeJs
 from vgd_kernel.system.host import CAN_INTERRUPT_PROGRAMS
-from vgd_kernel.system.process import PIPE, STDOUT, describe_exit, kill_group, lifeline, spawn
+from vgd_kernel.system.process import PIPE, STDOUT, describe_exit, kill_group, parent_watch, spawn
 from vgd_kernel.system.selector import poller, selector_of, wait_for_sockets
 
 logger = logging.getLogger(__name__)
@@ -293,7 +293,7 @@ class NodeProcess:
             self.kill()
         reader = threading.Thread(target=self._read_output, args=(child,), daemon=True)
         reader.start()
-        with lifeline(child.pid):
+        with parent_watch(child.pid):
             code = child.wait()
             kill_group(child)
         atexit.unregister(self.kill)

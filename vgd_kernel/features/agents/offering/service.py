@@ -18,8 +18,8 @@ from vgd_kernel.features.agents.offering.gate import Gate, RefusalError
 from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.iri_grammar import defer_iri_grammar
 from vgd_kernel.model.net.http import AsgiApp, HttpServer
+from vgd_kernel.model.python.iri_grammar import defer_iri_grammar
 from vgd_kernel.system.http import TooLargeError, read_all
 
 MAX_REQUEST_BYTES = 4 * 1024 * 1024

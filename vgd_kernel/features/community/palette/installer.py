@@ -30,7 +30,7 @@ from vgd_kernel.features.community.palette.specs import (
     parse_spec,
 )
 from vgd_kernel.features.community.settings import PaletteSettings
-from vgd_kernel.system.files import locked, read_json_object, write_whole
+from vgd_kernel.system.files import locked, read_json_object, write_atomic
 
 INSTALL_LIMIT_S = 1800.0
 """Longest run of npm; compiling SQLite takes a quarter of an hour on a Raspberry Pi."""
@@ -241,7 +241,7 @@ class Installer:
             own = {"private": True, **read_json_object(path)}
             own |= {key: table(own.get(key)) for key in ("dependencies", _SKIPPED)}
             yield own
-            write_whole(path.resolve(), f"{json.dumps(own, indent=2)}\n".encode())
+            write_atomic(path.resolve(), f"{json.dumps(own, indent=2)}\n".encode())
 
     @contextmanager
     def _staging(self) -> Iterator[Path]:

@@ -27,7 +27,7 @@ from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER, ClusterSettings
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.system.files import read_json_object, write_whole
+from vgd_kernel.system.files import read_json_object, write_atomic
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.process import Process, last_lines, runs, start
 from vgd_kernel.system.retry import backoff_s
@@ -369,7 +369,7 @@ class EmbeddedCluster:
         return self._folder / "scratch"
 
     def _write(self, file: str, data: dict[str, Any]) -> None:
-        write_whole(self._folder / file, json.dumps(data).encode(), sync=False)
+        write_atomic(self._folder / file, json.dumps(data).encode(), sync=False)
 
 
 def _name(number: int) -> str:

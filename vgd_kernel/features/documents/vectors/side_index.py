@@ -21,7 +21,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from vgd_kernel.features.documents.vectors.cores import one_core
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import write_atomic
 
 Ids = NDArray[np.int64]
 ReadVectors = Callable[[Ids], tuple[Ids, NDArray[np.float32]]]
@@ -102,7 +102,7 @@ class SideIndex:
             OSError: It cannot be written.
         """
         data = self._trained_until.to_bytes(8, "little") + faiss.serialize_index(self._index).data
-        write_whole(path, data, sync=False)
+        write_atomic(path, data, sync=False)
         self.unsaved = 0
         return zlib.crc32(data)
 

@@ -20,7 +20,7 @@ from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.notebook.server_software import check_server
 from vgd_kernel.services.finding import path_on_server
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import write_atomic
 
 if TYPE_CHECKING:
     from vgd_kernel.features.jobs.exporting import Workflow
@@ -148,7 +148,7 @@ class FlowJobs(BaseFlow):
                 return file
         other = scheduled_file(file)
         entries = self._take_out(entries, other)
-        write_whole(other, FlowDocument(entries).to_json().encode())
+        write_atomic(other, FlowDocument(entries).to_json().encode())
         return other
 
     def to_airflow(

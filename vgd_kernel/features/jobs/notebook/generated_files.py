@@ -18,7 +18,7 @@ from typing import Any
 from vgd_kernel.notebook.drawn.notebook import this_notebook
 from vgd_kernel.notebook.drawn.record import digest
 from vgd_kernel.settings import read_settings, secrets_folder
-from vgd_kernel.system.files import read_json_object, write_whole
+from vgd_kernel.system.files import read_json_object, write_atomic
 
 Json = Mapping[str, Any]
 
@@ -87,7 +87,7 @@ class GeneratedFiles:
         with suppress(OSError):  # without a receipt, the job's name still identifies the file
             place = _receipt_file(file)
             place.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            write_whole(place, json.dumps(receipt | {"contents": _contents(file)}).encode())
+            write_atomic(place, json.dumps(receipt | {"contents": _contents(file)}).encode())
 
     def _candidates(self) -> Iterator[Path]:
         yield Path(f"{self._stem}{_SUFFIX}")

@@ -37,7 +37,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.run_record import HISTORY
-from vgd_kernel.system.files import write_whole
+from vgd_kernel.system.files import write_atomic
 
 logger = logging.getLogger(__name__)
 
@@ -214,7 +214,7 @@ class _Entry:
 
     def _save(self, name: str, content: bytes) -> None:
         if not (file := self._folder / (name + VALUE_SUFFIX)).exists():
-            write_whole(file, content, sync=False)
+            write_atomic(file, content, sync=False)
 
     def _store(self, value: Any, max_bytes: float) -> dict[str, str]:
         text, omitted = encode({"payload": value}, max_bytes)
@@ -238,7 +238,7 @@ class _Entry:
                 id: self._store(self._states[id], self._max_bytes / len(ids)) for id in ids
             }
         index |= {**self._facts, **self._writer.facts, "is_final": is_final}
-        write_whole(self._folder / INDEX, json.dumps(index).encode(), sync=False)
+        write_atomic(self._folder / INDEX, json.dumps(index).encode(), sync=False)
         if is_final:
             used = {name for node in nodes.values() for name in value_names(node)}
             used.add(index.get("contexts", {}).get("value", ""))

@@ -6,7 +6,7 @@ import contextlib
 import time
 from dataclasses import dataclass, field
 
-from vgd_kernel.system.process import end_tree
+from vgd_kernel.system.process import kill_tree
 
 
 @dataclass(slots=True, eq=False)
@@ -40,4 +40,4 @@ class ActiveRun:
         """Kill its process tree, so that the run fails. Blocks."""
         if self.pid and self.ended_s is None:
             self.reason = reason
-            end_tree(self.pid)
+            kill_tree(self.pid)

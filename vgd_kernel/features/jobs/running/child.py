@@ -18,7 +18,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.services.discretion import print_no_secrets
 from vgd_kernel.services.interrupts import STOP_GRACE_S
-from vgd_kernel.system.process import BROKEN_PIPE, descendants, end_children, kill_all, runs
+from vgd_kernel.system.process import BROKEN_PIPE, descendants, kill_all, kill_descendants, runs
 from vgd_kernel.system.selector import wait_for_end_of_input
 
 
@@ -60,9 +60,9 @@ class ParentChannel:
     def exit(self) -> NoReturn:
         """End this process now, with all that it started."""
         try:
-            end_children(os.getpid())
+            kill_descendants(os.getpid())
             for child in filter(runs, self._children):
-                end_children(child.pid)
+                kill_descendants(child.pid)
             kill_all(self._children)
         finally:
             os._exit(1)

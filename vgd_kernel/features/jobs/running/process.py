@@ -19,7 +19,7 @@ from vgd_kernel.features.jobs.running.folder import LOG, last_line
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
-from vgd_kernel.system.process import PIPE, Process, end_tree, start
+from vgd_kernel.system.process import PIPE, Process, kill_tree, start
 from vgd_kernel.system.selector import wait_for_pipes
 
 EXIT_S = 2.0
@@ -192,7 +192,7 @@ async def _stop(process: Process, log: RunLog) -> None:
             await asyncio.wait_for(process.wait(), STOP_GRACE_S + EXIT_S)
     finally:
         if process.returncode is None:
-            end_tree(process.pid)  # on the loop, so that it has happened when cancellation returns
+            kill_tree(process.pid)  # on the loop, so that it has happened when cancellation returns
         await asyncio.to_thread(log.finish)
         await process.stop()
 
