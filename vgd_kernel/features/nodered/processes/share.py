@@ -97,7 +97,7 @@ class Share:
             self._changes.put(values)
             stopped = (await self._run.deploy(FlowDocument(entries), kind)).stopped
             self._events.stopped(stopped)
-            collector.spare_deployed(len(stopped), self._run.node_count)
+            collector.freeze_deployed(len(stopped), self._run.node_count)
             self._tell_values(whole=True)
             return self._left_out()
 

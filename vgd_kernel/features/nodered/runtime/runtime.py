@@ -377,7 +377,7 @@ class Runtime:
                 await self._end()
             else:
                 self.events.stopped(deployed.stopped)
-                collector.spare_deployed(len(deployed.stopped), run.node_count)
+                collector.freeze_deployed(len(deployed.stopped), run.node_count)
         if not muted:
             logger.info("Stopped %s", what)
         if not loaded:
