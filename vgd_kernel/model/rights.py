@@ -88,7 +88,7 @@ def granted(names: Iterable[str]) -> frozenset[str]:
     """Return the permissions that roles and single permissions give; unknown names give none.
 
     >>> sorted(granted(["runner"]) - granted(["viewer"]))
-    ['deployments:run', 'jobs:run']
+    ['deployments:run', 'jobs:run', 'spaces:share']
     >>> granted(["audit:read", "gardener"])
     frozenset({'audit:read'})
     """

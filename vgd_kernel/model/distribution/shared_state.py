@@ -73,7 +73,7 @@ def main_process_reason(entry: Entry, *, in_subflow: bool) -> str:
 
     The reason continues a sentence that starts with the node's name.
 
-    >>> why_bound({"type": "function", "func": "global.set('a', 1)"}, in_subflow=False)
+    >>> main_process_reason({"type": "function", "func": "global.set('a', 1)"}, in_subflow=False)
     'uses the global context'
     """
     kind = canonical_type(entry)
