@@ -121,7 +121,7 @@ def _clone_other(value: Any, memo: dict[int, Any]) -> Any:
 
 
 def _is_lazy_table(value: Any) -> bool:
-    """Tell whether a value is a DataFrame that copies its data on writing, as from pandas 3 on."""
+    """Return whether a value is a copy-on-write DataFrame, as in pandas 3 and later."""
     pandas = sys.modules.get("pandas")
     is_frame = type(value) is getattr(pandas, "DataFrame", None)
     return is_frame and not getattr(pandas, "__version__", "2.").startswith("2.")

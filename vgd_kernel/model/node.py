@@ -57,7 +57,7 @@ Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
     "graph", "runs notebook",
 ]  # fmt: skip
-"""What the core knows about a node type of a feature.
+"""A behavior that a feature's node type declares to the core.
 
 - ``calls tools``: its field ``tools`` lists the ids of nodes that it calls and is placed with.
 - ``tool``: a *link out* node in return mode behind it gives its answer.
@@ -125,7 +125,7 @@ class OutputsFrom:
 
 
 RunIn = Literal["loop", "thread", "process", "dask"]
-"""Where a node's work runs: on the event loop, or through `services.HeavyWork`."""
+"""The place where a node's work runs: the event loop, or through `services.HeavyWork`."""
 
 _LABELS: JsonDict = {
     "loop": "Event loop",

@@ -97,7 +97,7 @@ class NodePackages:
             return cls
 
     def has_failed(self, type: str) -> bool:
-        """Tell whether a module that defines a node and is named after a type failed to import."""
+        """Return whether the node module that is named after a type failed to import."""
         return bool(self.broken and self.failure(type))
 
     def failure(self, type: str) -> str:
@@ -152,7 +152,7 @@ class NodePackages:
 
 @cache
 def _defines_node(module: str) -> bool:
-    """Tell from its source whether a module defines a node type; it may be a mere helper."""
+    """Return whether a module's source defines a node type, rather than only helpers."""
     try:
         loader: Any = getattr(find_spec(module), "loader", None)
         return re.search(r"\b(?:function_node|NodeSpec)\b", loader.get_source(module)) is not None

@@ -19,7 +19,7 @@ from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.llm.schemas import Validator
 
 Effect = Literal["reads", "changes", "asks"]
-"""What a call does: it only reads, it changes something, or it always needs a person's approval."""
+"""The effect of a call: it only reads, changes something, or always needs approval."""
 
 LONGEST_NAME = 64
 """Characters; the limit of OpenAI's and Anthropic's APIs."""

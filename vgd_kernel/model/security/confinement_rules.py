@@ -35,7 +35,7 @@ _PHRASES = {
 KINDS = ("files", "network", "processes")
 
 ALWAYS: Mapping[str, str]
-"""What each built-in type accesses. Derived from the specs on first use."""
+"""The access of each built-in type. Derived from the specs on first use."""
 
 WITH_FIELD: Mapping[str, tuple[str, str]]
 """For each built-in type, a field and what it accesses if that is set. Also derived."""

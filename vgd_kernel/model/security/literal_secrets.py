@@ -22,7 +22,7 @@ from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.model.security.redaction import REDACTED, conceal
 
 UNCHANGED = "__PWRD__"
-"""What Node-RED's editor sends in place of a password that it does not know."""
+"""The placeholder that Node-RED's editor sends for a password that it does not know."""
 
 SHORTEST = 4
 """The minimum length of a value that counts as a secret because of its field's name."""

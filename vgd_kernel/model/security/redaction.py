@@ -45,7 +45,7 @@ def conceal(text: str) -> None:
 
 
 def redact(text: str) -> str:
-    """Return a text without secrets."""
+    """Return a string with all registered secrets replaced."""
     if len(text) >= SHORTEST:
         for form in _forms:
             if form in text:

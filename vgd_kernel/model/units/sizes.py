@@ -22,7 +22,7 @@ def size_text(size_bytes: float) -> str:
 
 
 def read_size(text: str) -> int:
-    """Return the bytes of a text with a unit.
+    """Parse a size with a unit into bytes.
 
     >>> read_size("1.5 GB"), read_size("2Ki"), read_size("500m")
     (1500000000, 2048, 500000000)

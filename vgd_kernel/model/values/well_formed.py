@@ -12,7 +12,7 @@ from typing import Any
 
 
 def to_utf8(text: str) -> bytes:
-    r"""Return a text as UTF-8; each half character is U+FFFD.
+    r"""Encode a string as UTF-8, replacing each lone surrogate with U+FFFD.
 
     >>> to_utf8("x \ud83d").decode()
     'x \ufffd'
