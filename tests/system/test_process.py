@@ -128,9 +128,9 @@ def test_end_tree_reaches_descendants_in_other_sessions():
 def test_a_group_ends_when_its_parent_is_killed():
     code = (
         "import os\n"
-        "from vgd_kernel.system.process import lifeline, spawn\n"
+        "from vgd_kernel.system.process import parent_watch, spawn\n"
         "child = spawn(['sleep', '300'])\n"
-        "with lifeline(child.pid): os.kill(os.getpid(), 9)"
+        "with parent_watch(child.pid): os.kill(os.getpid(), 9)"
     )
     done = process.run((sys.executable, "-c", code), timeout_s=120)  # `sleep` holds the pipes
     assert done.returncode == -signal.SIGKILL
