@@ -5,6 +5,7 @@ import io
 import socket
 import ssl
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
@@ -91,3 +92,21 @@ def test_a_broken_pipe_leaves_another_connection_open(scope):
             healthy.recv(2)
         peer.send(b"ok")
         assert healthy.recv(2) == b"ok"
+
+
+def test_only_the_named_threads_sleep_in_slices(scope, monkeypatch):
+    slices = []
+
+    def sleep(seconds):
+        slices.append(seconds)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(time, "sleep", sleep)
+    with scope:
+        scope.apply(patches.interruptible_sleep, "sliced")
+        for prefix in ("sliced", "other"):
+            with ThreadPoolExecutor(1, prefix) as thread:
+                thread.submit(time.sleep, 77)
+    assert {0.1, 77} <= set(slices)
+    assert slices.count(77) == 1
+    assert time.sleep is sleep
