@@ -76,16 +76,12 @@ class RunFolder:
         checks_inputs: bool = False,
         shares_modules: bool = False,
     ) -> None:
-        """Prepare a folder.
+        """Create the folder of a run; the class docstring describes the other arguments.
 
-        Args:
-            path: See the attributes.
-            former: See the attributes.
-            on_workers: The folder relative to the working directory of a Dask worker that does not
-                have ``path``. Empty: tasks stay in the worker's directory.
-            checks_inputs: See the attributes.
-            shares_modules: If the folder is on `sys.path`, as in a notebook, the run uses the same
-                module objects as the rest of the process. Warnings also go to Python's logging.
+        ``on_workers`` is the folder relative to the working directory of a Dask worker that does
+        not have ``path``; if it is empty, tasks stay in the worker's directory. With
+        ``shares_modules``, a run whose folder is on `sys.path`, as in a notebook, uses the same
+        module objects as the rest of the process, and warnings also go to Python's logging.
         """
         self.path = path
         self.former = {place: access for place, access in (former or {}).items() if place != path}
