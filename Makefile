@@ -6,7 +6,8 @@ PORT ?= 8888
 ARGS ?=
 BIN := .venv/bin
 PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
-# Python's and npm's packages, and Debian's, come side by side
+RUN_TESTS := $(BIN)/python tests/tools/run_tests.py
+# Python's and npm's packages are installed side by side
 ifeq ($(MAKELEVEL),0)
 MAKEFLAGS += --jobs=3
 endif
@@ -28,18 +29,22 @@ lab: $(STAMPS)/install ## set everything up and open JupyterLab on the first not
 demo: $(STAMPS)/install ## run the first notebook without a browser and print its results
 	@$(BIN)/python tests/tools/demo.py
 
-test: $(STAMPS)/install tools ## run all checks and tests, browser tests included (ARGS="tests/model -x")
-	@$(BIN)/python tests/tools/run_tests.py $(ARGS)
+test: $(STAMPS)/install ## run the unit tests, in 6 minutes (ARGS="tests/model -x": these tests instead)
+	@$(RUN_TESTS) unit $(ARGS)
 
-test-long: $(STAMPS)/install tools ## run the tests that are too slow for every commit (ARGS="-k operator")
-	@bash tests/tools/need_tools.sh "long tests"
-	@$(BIN)/python tests/tools/run_tests.py -m long $(ARGS)
+test-integration: $(STAMPS)/install ## run the tests with servers, a browser and models, in 20 minutes
+	@$(RUN_TESTS) integration $(ARGS)
 
-.PHONY : tools
-tools:
-	@bash tests/tools/need_tools.sh
+test-long: $(STAMPS)/install ## run the tests that are too slow for every commit (ARGS="-k operator")
+	@$(RUN_TESTS) long $(ARGS)
 
-check: $(STAMPS)/install ## lint, types, import rules, front-end unit tests (fast)
+test-all: ## run test, check and test-integration, as CI does
+	$(if $(ARGS),$(error test-all takes no ARGS; pass them to test or test-integration))
+	@$(MAKE) --no-print-directory test
+	@$(MAKE) --no-print-directory check
+	@$(MAKE) --no-print-directory test-integration
+
+check: $(STAMPS)/install ## run the linters, type checks and import rules
 	@$(MAKE) --no-print-directory --keep-going --output-sync=target check-python check-web
 
 .PHONY : check-python check-web
@@ -54,7 +59,6 @@ check-python:
 check-web:
 	npm run --silent lint
 	npx tsc -b labextension
-	npm run --silent test
 
 bench: $(STAMPS)/install ## run the benchmarks (ARGS="--only burst --quick")
 	$(BIN)/python tests/bench/run.py $(ARGS)
@@ -62,7 +66,8 @@ bench: $(STAMPS)/install ## run the benchmarks (ARGS="--only burst --quick")
 docs: $(STAMPS)/install ## build the documentation site into dist/site (ARGS="--as-they-are": notebooks without outputs)
 	$(BIN)/python tests/tools/docs/build.py $(ARGS)
 
-screenshots: $(STAMPS)/install tools ## regenerate the guide's images in notebooks/images (ARGS="00 04": only these)
+screenshots: $(STAMPS)/install ## regenerate the guide's images in notebooks/images (ARGS="00 04": only these)
+	@$(BIN)/python tests/tools/programs.py integration
 	$(BIN)/python tests/tools/screenshots.py $(ARGS)
 
 build: $(STAMPS)/install ## build wheel and sdist into dist/
@@ -79,10 +84,14 @@ clean: ## remove what was built and installed
 	rm -rf .venv node_modules tests/bench/nodered/node_modules dist labextension/lib vgd_kernel/labextension vgd_kernel/notebook/static vgd_kernel/services/javascript/bundles tests/artifacts
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
 
-.PHONY: help lab demo test test-long check bench docs screenshots build fix lock clean
+.PHONY: help lab demo test test-integration test-long test-all check bench docs screenshots build fix lock clean
 
 # JupyterLab refuses to run as root unless told; containers and CI are root.
 ROOT_FLAG := $(shell [ "$$(id -u)" = 0 ] && echo --allow-root)
+
+# The installation keeps its downloads in the checkout, and writes nothing to the home folder.
+$(STAMPS)/%: export XDG_CACHE_HOME := $(CURDIR)/.venv/cache
+$(STAMPS)/%: export npm_config_cache := $(CURDIR)/.venv/cache/npm
 
 $(STAMPS)/python: requirements.lock
 	@$(PYTHON) tests/tools/require.py
@@ -110,7 +119,7 @@ $(STAMPS)/install: $(STAMPS)/python $(STAMPS)/npm pyproject.toml $(SOURCES) serv
 	@rm -rf vgd_kernel/labextension vgd_kernel/notebook/static
 	@# the package's own build would install npm's packages once more
 	@export PATH="$(CURDIR)/$(BIN):$$PATH" HATCH_JUPYTER_BUILDER_SKIP_NPM=1; \
-	told=$$(npm run --silent build 2>&1) || { echo "$$told"; exit 1; }; \
+	output=$$(npm run --silent build 2>&1) || { echo "$$output"; exit 1; }; \
 	$(PIP) --no-deps --no-build-isolation -e .
 	@$(BIN)/python tests/tools/node_red.py
 	@touch $@

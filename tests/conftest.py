@@ -9,15 +9,19 @@ from collections.abc import Iterator
 from functools import cache
 
 import dialing
+import home
 import httpx
 import httpx2
 import patience
+import programs
 import pytest
 from hypothesis import HealthCheck, settings
-
 from vgd_kernel.model.address_grammar import load_addresses_later
 
-pytest_plugins = ["skips"]
+pytest_plugins = ["tiers"]
+
+home.replace()
+programs.add_to_path()
 
 # no process of a test announces itself on a real network, or takes a port that another may want
 os.environ.update(VGD_MDNS="false", VGD_MESH_PORT="0")

@@ -1,5 +1,6 @@
-# Every change is tested and built. A tag vVERSION also publishes what was built;
-# CONTRIBUTING.md says what the repository needs for that. Every night the long tests run as well.
+# Every change is tested (`make test`, `make check` and `make test-integration`) and built.
+# A tag vVERSION also publishes what was built;
+# CONTRIBUTING.md says what the repository needs for that. Every night `make test-long` runs too.
 name: CI
 
 on:
@@ -22,14 +23,14 @@ defaults:
 
 jobs:
   test:
-    name: Tests and the docs site
+    name: Unit tests, checks, integration tests and the docs site
     runs-on: ubuntu-latest
     timeout-minutes: 90
     permissions:
       contents: read
     container:
-      # As root on Debian the suite installs the servers that it tests with. Its sandboxes, packet
-      # filters and image builds need namespaces.
+      # As root on Debian, the integration tests install the programs that conda-forge lacks.
+      # Their sandboxes need namespaces.
       image: python:3.11-bookworm
       options: --init --privileged --shm-size 2g
     steps:

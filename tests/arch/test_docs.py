@@ -108,6 +108,7 @@ def test_the_examples_of_the_reference_run(
     runpy.run_path(str(script), {"c": Config()})  # JupyterHub provides `c` to its configuration
 
 
+@pytest.mark.integration
 def test_the_pages_of_the_site_hold_together(tmp_path: Path) -> None:
     command = [sys.executable, str(ROOT / "tests/tools/docs/build.py"), "--check"]
     done = subprocess.run(

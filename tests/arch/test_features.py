@@ -239,6 +239,7 @@ def test_without_healing_and_libp2p_a_server_starts_and_runs_a_deployment(tmp_pa
     assert not any("Traceback" in line for line in server.lines)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("file", "old", "new", "message"),
     [
@@ -260,6 +261,7 @@ def test_a_mistake_in_a_feature_is_one_message(tmp_path, file, old, new, message
     assert re.fullmatch(f"vgd: .*{message}.*\n", done.stderr)
 
 
+@pytest.mark.integration
 def test_the_openapi_document_describes_the_features_that_are_there_once(tmp_path):
     environment = install(tmp_path, without=("healing",), added=GREETER)
 

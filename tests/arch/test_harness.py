@@ -20,6 +20,7 @@ from vgd_kernel.testing.nodered import ports
 TESTS = Path(__file__).parents[1]
 
 
+@pytest.mark.starts("python")
 def test_another_process_gets_no_port_that_was_handed_out_here():
     first = free_port(2)
     code = f"import runpy; runpy.run_path({ports.__file__!r})['_claim']({first + 1})"
@@ -47,6 +48,21 @@ def test_a_wait_that_runs_out_names_its_goal_and_the_last_error():
     with pytest.raises(AssertionError, match="for a quotient") as failure:
         wait_until(lambda: 1 / 0, "a quotient", within_s=0, despite=ZeroDivisionError)
     assert isinstance(failure.value.__cause__, ZeroDivisionError)
+
+
+def test_the_home_folder_is_a_temporary_one():
+    assert Path.home().name.startswith("vgd-home-")
+    assert Path(os.environ["XDG_CACHE_HOME"]).is_relative_to(TESTS.parent)
+
+
+def test_a_unit_test_cannot_download_a_model():
+    code = "socket.create_connection(address)"
+    with socket.create_server(("127.0.0.1", 0)) as server, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(dialing, "PORTS", range(65536, 65537))
+        names = {"__name__": "huggingface_hub.x", "socket": socket, "address": server.getsockname()}
+        with pytest.raises(ConnectionRefusedError, match="no test has set up"):
+            exec(code, names)
+    assert dialing.refused.pop()
 
 
 def test_limits_are_raised():
@@ -82,16 +98,3 @@ def test_the_guards_that_long_tests_name_exist():
     guards = re.findall(r'"(.*?)"', marks)
     assert guards
     assert [guard for guard in guards if not (TESTS / guard).exists()] == []
-
-
-def test_in_ci_only_an_unexpected_skip_fails(tmp_path):
-    (tmp_path / "test_skips.py").write_text(
-        "import pytest\n"
-        "def test_expected(): pytest.skip('needs network namespaces')\n"
-        "def test_unexpected(): pytest.skip('needs etcd')\n"
-    )
-    variables = {"CI": "1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": f"{TESTS}/tools"}
-    command = [sys.executable, "-m", "pytest", "-p", "skips"]
-    run = subprocess.run(command, cwd=tmp_path, env=os.environ | variables, capture_output=True)
-    assert b"FAILED test_skips.py::test_unexpected" in run.stdout
-    assert b"1 failed, 1 skipped" in run.stdout

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import re
 import signal
 import socket
 import subprocess
@@ -12,8 +14,11 @@ from pathlib import Path
 import psutil
 import pytest
 import run_tests
+import tiers
 
 ROOT = Path(__file__).parents[2]
+
+pytestmark = pytest.mark.starts("make", "python", "sh")
 
 
 def tool(name: str, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -41,7 +46,8 @@ def test_a_port_that_is_none_is_a_clear_message(port: str) -> None:
 
 def test_plain_make_lists_the_targets() -> None:
     done = subprocess.run(["make"], cwd=ROOT, capture_output=True, text=True, check=True)
-    for target in ("lab", "test", "test-long", "demo", "check", "bench", "build", "fix", "clean"):
+    tests = ("test", "test-integration", "test-long", "test-all")
+    for target in (*tests, "lab", "demo", "check", "bench", "build", "fix", "clean"):
         assert f"\n{target} " in f"\n{done.stdout}"
 
 
@@ -68,7 +74,7 @@ def test_the_runner_of_the_tests_ends_with_all_that_it_started(
     started += "    print('pid', child.pid, flush=True)\n    time.sleep(99)\n"
     (tmp_path / "test_long.py").write_text(started)
     runner = subprocess.Popen(
-        [sys.executable, str(ROOT / "tests/tools/run_tests.py"), str(tmp_path), "-s", "-p",
+        [sys.executable, str(ROOT / "tests/tools/run_tests.py"), "unit", str(tmp_path), "-s", "-p",
          "no:cacheprovider", "--rootdir", str(tmp_path)],
         stdout=subprocess.PIPE, text=True,
     )  # fmt: skip
@@ -82,32 +88,48 @@ def test_the_runner_of_the_tests_ends_with_all_that_it_started(
     assert psutil.wait_procs(family, timeout=30)[1] == []
 
 
-def test_every_test_file_is_in_exactly_one_part(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("tier", run_tests.GROUPS)
+def test_every_test_file_is_in_exactly_one_part(tier, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(ROOT)
     patterns = (":(glob)tests/**/test_*.py", ":(glob)tests/**/*_test.py")  # those of pytest
     tracked = subprocess.check_output(["git", "ls-files", *patterns], text=True).splitlines()
-    files = [file for part in run_tests.parts().values() for file in part]
+    if tier == "unit":
+        tracked = [name for name in tracked if not name.startswith(tiers.INTEGRATION_FOLDERS)]
+    files = [file for part in run_tests.files_by_part(tier).values() for file in part]
     assert len(files) == len(set(files))
     assert set(files) >= set(filter(Path.exists, map(Path, tracked)))
 
 
-@pytest.mark.parametrize(("code", "verdict"), [(0, "passed"), (1, "FAILED")])
-def test_a_failed_part_fails_the_run_and_a_slow_run_only_gets_a_warning(
-    code: int, verdict: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+@pytest.mark.parametrize(
+    ("outcome", "exit_code", "summary", "code"),
+    [
+        ("passed", 0, "2 passed, 0 failed", 0),
+        ("failed", 1, "1 passed, 1 failed", 1),
+        ("skipped", 0, "1 passed, 0 failed, 1 skipped", 1),
+        ("passed", 139, "2 passed, 1 failed", 1),
+    ],
+)
+def test_a_run_names_the_slowest_tests_and_ends_with_a_summary(
+    outcome, exit_code, summary, code, tmp_path, monkeypatch, capsys
 ) -> None:
-    monkeypatch.setattr(run_tests, "BUDGET_S", 0)
-    commands = {"first": ["echo", "its output"], "second": ["sh", "-c", f"exit {code}"]}
-    assert run_tests.run_all(commands) == code
-    *before, total, warning = capsys.readouterr().out.splitlines()
-    assert "its output" in before
-    assert total.startswith(f"{verdict}  wall ")
-    assert warning.startswith("WARNING: the run took longer")
+    monkeypatch.setitem(run_tests.BUDGET_S, "unit", 0)
+    monkeypatch.setattr(run_tests, "ARTIFACTS", tmp_path)
+
+    def part(name, outcome, duration_s, exit_code):
+        (results := tmp_path / f"{name}.jsonl").write_text(
+            json.dumps([name, outcome, duration_s]) + "\n"
+        )
+        return run_tests.Part(name, ["sh", "-c", f"echo output; exit {exit_code}"], results)
+
+    parts = [part("quick", "passed", 1, 0), part("slow", outcome, 2, exit_code)]
+    assert run_tests.run_parts("unit", parts) == code
+    *before, warning, last = capsys.readouterr().out.splitlines()
+    assert before.index("2.00\tslow") + 1 == before.index("1.00\tquick")
+    assert ("output" in before) == bool(exit_code)
+    assert warning.startswith("WARNING: they should take at most")
+    assert last == summary
 
 
-def test_no_part_starts_while_the_network_is_changed(tmp_path: Path) -> None:
-    ended = str(tmp_path / "ended")
-    commands = {
-        run_tests.CHANGES_NETWORK: [sys.executable, "-c", f"open({ended!r}, 'w').close()"],
-        "browser": ["test", "-e", ended],
-    }
-    assert run_tests.run_all(commands) == 0
+def test_ci_runs_each_tier_but_the_long_one_once() -> None:
+    commands = re.findall(r"^make (\S+)$", (ROOT / ".ci/run").read_text("utf-8"), re.M)
+    assert commands == ["test", "check", "test-integration"]

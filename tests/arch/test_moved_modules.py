@@ -17,6 +17,7 @@ def test_every_row_of_the_table_leads_to_modules_that_exist():
     assert [home for home in homes if not getattr(find_spec(home), "has_location", False)] == []
 
 
+@pytest.mark.integration
 def test_a_folder_that_an_upgrade_left_behind_does_not_hide_an_old_package(tmp_path):
     (tmp_path / "scheduler_adapter/__pycache__").mkdir(parents=True)
     code = (
@@ -55,6 +56,7 @@ def test_what_never_existed_is_still_missing():
         from vgd_kernel.app import nothing  # noqa: F401
 
 
+@pytest.mark.integration
 def test_an_old_path_runs_as_a_program():
     def run(module):
         done = subprocess.run((sys.executable, "-m", module), capture_output=True, input=b"")
@@ -75,6 +77,7 @@ print(chores.logger.name)
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("arguments", "code", "text"),
     [

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -13,14 +12,13 @@ from vgd_kernel.services.authoring.scaffold import package_files
 
 ROOT = Path(__file__).parents[2]
 WORKFLOW = ROOT / ".github/workflows/ci.yml"
-ACTIONLINT = shutil.which("actionlint") or shutil.which(ROOT / ".venv/kubernetes/bin/actionlint")
 
 
-@pytest.mark.skipif(not ACTIONLINT, reason="actionlint is not installed")
+@pytest.mark.needs("actionlint")
 def test_actionlint_finds_nothing(tmp_path: Path) -> None:
     of_package = tmp_path / "ci.yml"
     of_package.write_text(package_files("a", (), 2030)[".github/workflows/ci.yml"], "utf-8")
-    linted = subprocess.run([ACTIONLINT, WORKFLOW, of_package], capture_output=True, text=True)
+    linted = subprocess.run(["actionlint", WORKFLOW, of_package], capture_output=True, text=True)
     assert linted.returncode == 0, linted.stdout + linted.stderr
 
 

@@ -2,7 +2,7 @@
 
     python tests/bench/rehearse_kubernetes.py [--previous CHART]
 
-API server, controllers, Helm and kubectl are the real ones (`tests/tools/need_tools.sh` installs
+API server, controllers, Helm and kubectl are the real ones (`tests/tools/programs.py` installs
 them); processes stand in for the pods (`kube.pod`). No chart has been released yet, so the version
 before is this one with another number and a definition that has only nodes, connections and
 replicas; ``--previous`` takes a released one.
@@ -218,7 +218,7 @@ def main() -> int:
     parser.add_argument("--previous", type=Path, metavar="CHART", help="the version before")
     previous = parser.parse_args().previous
     if missing := missing_programs():
-        print(f"saw no {', '.join(missing)}; `bash tests/tools/need_tools.sh` installs them.")
+        print(f"saw no {', '.join(missing)}; `python tests/tools/programs.py bench` installs them.")
         return 2
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # ends the pods, too
     with tempfile.TemporaryDirectory(prefix="vgd-") as folder:

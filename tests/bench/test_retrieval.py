@@ -16,6 +16,7 @@ def test_ndcg_matches_a_calculation_by_hand():
     assert dataset.ndcg([[0, 1, 7], [2], [*[0] * 10, 3]]) == pytest.approx(expected, abs=1e-4)
 
 
+@pytest.mark.integration
 def test_a_folder_in_the_format_of_xquad_is_measured(tmp_path, monkeypatch):
     pairs = {"Pumps are red.": "Which pumps?", "Lunch is at noon.": "When is lunch?"}
     paragraphs = [{"context": text, "qas": [{"question": pairs[text]}]} for text in pairs]

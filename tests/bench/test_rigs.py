@@ -11,7 +11,6 @@ import sys
 from pathlib import Path
 
 import pytest
-from kube.control_plane import missing_programs
 from mesh.machines import is_possible
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]
@@ -32,7 +31,7 @@ def test_three_servers_lose_no_write_in_twenty_histories_of_faults(tmp_path: Pat
     assert figures["fault histories: replicas that differ"] == 0
 
 
-@pytest.mark.skipif(bool(missing_programs()), reason=f"not installed: {missing_programs()}")
+@pytest.mark.needs("etcd", "helm", "kubernetes")
 @pytest.mark.parametrize("part", ["scaling", "faults", "repairs", "spaces"])
 def test_the_operator_reaches_each_state_on_a_real_api_server(part: str, tmp_path: Path) -> None:
     assert measure(tmp_path, f"kubernetes-{part}", "--quick")

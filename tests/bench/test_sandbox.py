@@ -11,6 +11,7 @@ from vgd_kernel.services.confinement.layers import level_of
 from vgd_kernel.services.confinement.service import ForkedSandboxes
 
 
+@pytest.mark.integration
 @pytest.mark.timeout(600)
 def test_every_program_that_oversteps_is_stopped_and_named(capsys) -> None:
     if level_of(asyncio.run(ForkedSandboxes(bubblewrap=False).layers())) != "kernel":

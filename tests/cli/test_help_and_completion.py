@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -32,14 +33,22 @@ ASK = {
 }
 
 
-@pytest.mark.parametrize("shell", ASK)
+@pytest.mark.starts("sh")
+@pytest.mark.parametrize(
+    "shell",
+    [
+        "bash",
+        pytest.param("zsh", marks=[pytest.mark.long, pytest.mark.needs("zsh")]),
+        pytest.param("fish", marks=[pytest.mark.long, pytest.mark.needs("fish")]),
+    ],
+)
 def test_a_shell_completes_commands_verbs_options_and_choices(shell, tmp_path: Path, capsys):
     assert main(["completion", shell]) == 0
     (tmp_path / "script").write_text(capsys.readouterr().out)
     stub = "compdef() { }; " if shell == "zsh" else ""  # loading zsh's own system takes seconds
 
     def offered(line: str) -> list[str]:
-        command = [shell, "-c", f"{stub}source ./script; {ASK[shell]}", shell, line]
+        command = [shutil.which(shell), "-c", f"{stub}source ./script; {ASK[shell]}", shell, line]
         env = {"HOME": str(tmp_path), "PATH": "/usr/bin:/bin:/usr/local/bin:/opt/homebrew/bin"}
         done = subprocess.run(
             command, cwd=tmp_path, env=env, capture_output=True, text=True, check=True

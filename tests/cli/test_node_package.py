@@ -39,6 +39,7 @@ def publish(package: Path, capsys) -> tuple[int, list[str], dict]:
     return code, ["{where}: {severity}: {text}".format(**each) for each in findings], end
 
 
+@pytest.mark.integration
 def test_a_new_package_builds_and_passes_all_checks_and_its_tests(package: Path, capsys) -> None:
     code, findings, end = publish(package, capsys)
 
@@ -47,6 +48,7 @@ def test_a_new_package_builds_and_passes_all_checks_and_its_tests(package: Path,
     assert Path(end["wheel"]).exists()
 
 
+@pytest.mark.integration
 def test_each_fault_of_a_package_is_named_and_no_wheel_is_left(package: Path, capsys) -> None:
     source, project = package / "src/vgd_say_hello", package / "pyproject.toml"
     (source / "delay.py").write_text(CARELESS)

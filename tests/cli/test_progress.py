@@ -38,6 +38,7 @@ def shown_on_a_terminal(after_s: float) -> str:
     return b"".join(parts).decode()
 
 
+@pytest.mark.starts("python")
 def test_a_terminal_shows_how_much_of_how_much_is_done() -> None:
     text = shown_on_a_terminal(0)
     assert "training:  25%" in text
@@ -45,10 +46,12 @@ def test_a_terminal_shows_how_much_of_how_much_is_done() -> None:
     assert "fit" in text
 
 
+@pytest.mark.starts("python")
 def test_what_ends_soon_shows_nothing() -> None:
     assert shown_on_a_terminal(60) == ""
 
 
+@pytest.mark.starts("python")
 def test_a_file_gets_no_bar() -> None:
     code = SCRIPT.format(after_s=0)
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
+import programs
 import pytest
 from lab_driver import ARTIFACTS, CHROMIUM_FLAGS, Lab, browser_path, make_lab, tidy
 from page_scripts import KEEP_WAITING
@@ -114,8 +115,8 @@ def plain_lab(tmp_path: Path, end: Callable[[Lab], None]) -> Iterator[Lab]:
 @pytest.fixture(scope=lifetime)
 def browser() -> Iterator[Browser]:
     """One headless Chromium: Debian's."""
+    programs.require("chromium")
     path = browser_path()
-    assert path, "no Chromium; run `make test`, which installs it or says how"
     with sync_playwright() as playwright:
         chromium = playwright.chromium.launch(
             executable_path=path, args=[*CHROMIUM_FLAGS, BRIEF_PAGES]

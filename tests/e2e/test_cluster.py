@@ -17,7 +17,15 @@ from test_document import open_flow
 from vgd_kernel.features.mesh.history import History
 from vgd_kernel.features.mesh.survey import FILE
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [
+    pytest.mark.long(
+        "e2e/test_operations.py",
+        "web/features/deployments/lab/cluster.test.tsx",
+        "web/features/mesh",
+    ),
+    pytest.mark.e2e,
+    pytest.mark.timeout(600),
+]
 
 IN_PARTS = [
     {"id": "tab", "type": "tab", "label": "Main"},

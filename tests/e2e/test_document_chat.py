@@ -13,7 +13,12 @@ from playwright.sync_api import Browser, Locator, Page, expect
 from ports import free_port
 from sample_documents import pdf
 
-pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(300)]
+pytestmark = [
+    pytest.mark.long("e2e/test_chat.py", "features/documents/nodes/test_conversations.py"),
+    pytest.mark.e2e,
+    pytest.mark.shared,
+    pytest.mark.timeout(300),
+]
 
 FLOW = """import os
 os.environ["VGD_HTTP_PORT"] = "{port}"

@@ -8,7 +8,13 @@ from lab_driver import Lab, open_canvas, picture, write_notebook
 from playwright.sync_api import Page, expect
 from ports import free_port
 
-pytestmark = [pytest.mark.e2e, pytest.mark.shared]
+pytestmark = [
+    pytest.mark.long(
+        "web/features/agents/model/offering.test.ts", "features/agents/nodes/test_offer.py"
+    ),
+    pytest.mark.e2e,
+    pytest.mark.shared,
+]
 
 FLOW = """import os
 os.environ["VGD_HTTP_PORT"] = "PORT_NUMBER"

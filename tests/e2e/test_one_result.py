@@ -23,7 +23,11 @@ from waiting import wait_until
 
 from vgd_kernel.services.client import Client
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [
+    pytest.mark.long("e2e/test_cell_hosting.py", "notebook/test_drawn_kernels.py"),
+    pytest.mark.e2e,
+    pytest.mark.timeout(600),
+]
 
 CODE = """from vgd_kernel import Flow, result
 

@@ -24,7 +24,12 @@ from playwright.sync_api import Page, expect
 from test_kept import FLOW, rename
 from waiting import wait_until
 
-pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
+pytestmark = [
+    pytest.mark.long("e2e/test_kept.py", "notebook/test_drawn_ownership.py"),
+    pytest.mark.e2e,
+    pytest.mark.shared,
+    pytest.mark.timeout(400),
+]
 
 RELEASED = Path(__file__).parents[1] / "notebook" / "saved_by_0_2_0"
 CONTEXT = "window.jupyterapp.shell.currentWidget.context"

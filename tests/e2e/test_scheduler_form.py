@@ -11,7 +11,11 @@ from lab_driver import Lab, listed, make_lab, open_lab
 from playwright.sync_api import Page, expect
 from waiting import wait_until
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = [
+    pytest.mark.long("features/jobs/routes/test_scheduler_adapter.py"),
+    pytest.mark.e2e,
+    pytest.mark.timeout(300),
+]
 
 FLOW = [
     {"id": "tab", "type": "tab", "env": [{"name": "factor", "type": "num", "value": "2"}]},

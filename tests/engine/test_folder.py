@@ -125,6 +125,7 @@ CODE = {
 }  # fmt: skip
 
 
+@pytest.mark.starts("python", "sh")
 @per_thread
 @pytest.mark.parametrize("node", CODE.values(), ids=CODE)
 async def test_each_run_of_a_process_has_its_own_files_and_modules(launch, root, node):
@@ -207,6 +208,7 @@ OLD_PLACE = {
 }
 
 
+@pytest.mark.starts("sh")
 @per_thread
 @pytest.mark.parametrize("node", OLD_PLACE.values(), ids=OLD_PLACE)
 async def test_what_exists_only_in_the_old_place_is_used_with_one_warning(launch, root, node):
@@ -332,6 +334,7 @@ async def test_a_flow_without_files_or_code_does_not_need_its_folder(launch):
     assert flow.run.faults() == ()
 
 
+@pytest.mark.starts("python", "sh")
 async def test_without_directories_for_threads_code_finds_its_file_or_says_why_not(
     launch, monkeypatch
 ):

@@ -170,6 +170,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.integration
 async def test_the_thread_ends_with_the_last_watch():
     """In a process of its own: runs that other tests left behind have watches, too."""
     command = [sys.executable, "-c", ONE_WATCH]
@@ -186,6 +187,7 @@ assert signal.getitimer(signal.ITIMER_VIRTUAL)[1] > 0
 """
 
 
+@pytest.mark.integration
 async def test_no_signal_comes_when_python_ends_and_its_handlers_are_gone():
     command = [sys.executable, "-c", LEFT_OPEN]
     ended = await asyncio.to_thread(subprocess.run, command, capture_output=True, timeout=60)

@@ -127,6 +127,7 @@ def call_deployment(server, name):
     return post(wait_until(lambda: server.status(name)["urls"])[0]["url"])
 
 
+@pytest.mark.long("integration/test_dial_out.py")
 def test_it_joins_a_server_and_runs_a_deployed_flow(small, server):
     server.deploy("sum", webhook(), ON_DEVICE)
     assert call_deployment(server, "sum") == [42, str(small)]

@@ -8,7 +8,9 @@ from waiting import until
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
 from vgd_kernel.model.distribution.placement import Placement
 
+# It adds network interfaces, which makes a Chromium that runs beside it abort its requests.
 pytestmark = [
+    pytest.mark.long("integration/test_alone.py", "integration/test_partitions.py"),
     pytest.mark.integration,
     pytest.mark.asyncio,
     pytest.mark.usefixtures("no_leak"),

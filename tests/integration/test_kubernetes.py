@@ -5,13 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from kube.control_plane import missing_programs
 from rehearse_kubernetes import rehearse
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(900)]
 
 
-@pytest.mark.skipif(bool(missing_programs()), reason=f"not installed: {missing_programs()}")
+@pytest.mark.needs("etcd", "helm", "kubernetes")
 @pytest.mark.defaults("kubernetes")
 def test_a_flow_is_installed_scaled_and_upgraded_and_outlives_the_operator(tmp_path: Path) -> None:
     rehearse(tmp_path)

@@ -3,7 +3,6 @@
 import contextlib
 import json
 import os
-import shutil
 import signal
 
 import httpx
@@ -19,7 +18,7 @@ from vgd_kernel.system.process import descendants, kill_all
 pytestmark = [
     pytest.mark.integration,
     pytest.mark.long,
-    pytest.mark.skipif(shutil.which("etcd") is None, reason="no etcd on the PATH"),
+    pytest.mark.needs("etcd"),
 ]
 
 WORK = """

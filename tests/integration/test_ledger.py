@@ -297,6 +297,7 @@ class IslandPlant(Plant):
 FAULTS = ("kill", "kill", "restart", "deploy", "deploy", "cut", "full_disk", "long_call")
 
 
+@pytest.mark.needs("mosquitto")
 @pytest.mark.timeout(900)
 async def test_no_message_is_lost_whatever_the_fault(tmp_path):
     plant = Plant(tmp_path)

@@ -2,7 +2,6 @@
 
 import json
 import random
-import shutil
 
 import pytest
 from device_flows import TAB, node, ticks
@@ -151,7 +150,7 @@ def test_payloads_models_tables_and_state_use_the_one_connection(tmp_path):
         assert "was lost" not in json.dumps(site.client.logs("state"))
 
 
-@pytest.mark.skipif(shutil.which("etcd") is None, reason="no etcd on the PATH")
+@pytest.mark.needs("etcd")
 def test_a_device_leaves_a_leader_that_has_lost_its_majority(tmp_path):
     """The other servers are reachable only by port forwardings, which the device has to learn."""
 

@@ -1,10 +1,8 @@
 """A real Vault of two nodes, asked only through the standby, which redirects to the active one."""
 
 import json
-import shutil
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
-from pathlib import Path
 
 import httpx
 import jwt
@@ -19,13 +17,10 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.vault_api import VaultApi
 
-VAULT = shutil.which("vault", path=Path(__file__).parents[2] / ".venv/vault/bin") or shutil.which(
-    "vault"
-)
 ACCOUNT = {"username": "system:serviceaccount:plant:vgd", "uid": "17"}
 SECRET = "teams/plant/data/main db"
 
-pytestmark = [pytest.mark.integration, pytest.mark.skipif(not VAULT, reason="needs Vault")]
+pytestmark = pytest.mark.needs("etcd", "vault")
 
 
 class TokenReviews(BaseHTTPRequestHandler):
@@ -70,7 +65,7 @@ def nodes(processes, tmp_path):
             "api_addr": url, "disable_clustering": True, "disable_mlock": True,
         }  # fmt: skip
         (tmp_path / f"{number}.json").write_text(json.dumps(config))
-        processes.start(VAULT, "server", f"-config={number}.json")
+        processes.start("vault", "server", f"-config={number}.json")
     wait_until(lambda: all(listens(httpx.URL(url).port) for url in urls))
     with httpx.Client(base_url=f"{urls[0]}/v1/", timeout=PATIENCE_S, trust_env=False) as root:
         keys = root.put("sys/init", json={"secret_shares": 1, "secret_threshold": 1}).json()

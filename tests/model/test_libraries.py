@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 from vgd_kernel.model.python.libraries import import_in_background
 
 STARTED = """
@@ -15,6 +17,7 @@ os._exit(0)
 """
 
 
+@pytest.mark.starts("python")
 def test_a_dataframe_node_loads_its_library_beside_the_flows():
     told = subprocess.run(
         [sys.executable, "-c", STARTED], capture_output=True, text=True, check=True
@@ -37,6 +40,7 @@ for _ in range(20):
 """
 
 
+@pytest.mark.starts("python")
 def test_jsonata_works_after_the_thread_that_first_used_it_has_ended():
     done = subprocess.run([sys.executable, "-c", ON_SHORT_THREADS], capture_output=True, text=True)
     assert (done.returncode, done.stdout, done.stderr) == (0, "3\n" * 20, "")

@@ -49,6 +49,7 @@ def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> None:
                 continue
 
 
+@pytest.mark.needs("openssl")
 def test_a_plain_private_authority_is_trusted_also_where_python_is_strict(plant):
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.load_cert_chain(plant / "own.pem", plant / "own.key")

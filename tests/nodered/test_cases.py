@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 import sys
+from functools import cache
 from pathlib import Path
 from time import monotonic
 
@@ -20,21 +21,33 @@ CASES = Path(__file__).parent / "cases"
 RECORDED = Path(__file__).parent / "recorded"
 """Recorded for the project, one node type after the other."""
 FOLDERS = (CASES, RECORDED)
-pytestmark = pytest.mark.timeout(1200)
+pytestmark = [pytest.mark.timeout(1200), pytest.mark.starts("node", "python", "sh")]
 """All cases are played in the first test: minutes on a machine that does much besides."""
-NAMES = sorted(file.stem for folder in FOLDERS for file in folder.glob("*.json"))
+
+USES_BROKER = {
+    case["name"]: "mqtt" in case.get("fixtures", ())
+    for folder in FOLDERS
+    for case in load_cases(folder)
+}
 
 
-@pytest.fixture(scope="module")
-def verdicts() -> dict[str, Verdict]:
+@cache
+def verdicts(*, with_broker: bool) -> dict[str, Verdict]:
     cases = [case for folder in FOLDERS for case in load_cases(folder)]
-    found = run_cases(cases, built_only=False, raw=None, together=32)
-    return {item.name: item for item in found}
+    cases = [case for case in cases if USES_BROKER[case["name"]] == with_broker]
+    results = run_cases(cases, built_only=False, raw=None, together=32)
+    return {item.name: item for item in results}
 
 
-@pytest.mark.parametrize("name", NAMES)
-def test_the_engine_sends_what_node_red_sent(name: str, verdicts: dict[str, Verdict]) -> None:
-    verdict = verdicts[name]
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(name, marks=[pytest.mark.needs("mosquitto")] * uses_broker)
+        for name, uses_broker in sorted(USES_BROKER.items())
+    ],
+)
+def test_the_engine_sends_what_node_red_sent(name: str) -> None:
+    verdict = verdicts(with_broker=USES_BROKER[name])[name]
     assert verdict.outcome == "passed", verdict.why
 
 

@@ -80,6 +80,7 @@ def filled(value: Any, port: int, folder: Path) -> Any:
     return value
 
 
+@pytest.mark.starts("sh")
 @pytest.mark.asyncio
 @pytest.mark.parametrize("type_name", sorted(CONFIGS))
 async def test_a_node_with_any_message_goes_on(type_name: str, tmp_path: Path) -> None:

@@ -34,6 +34,7 @@ async def started(*nodes):
         await run.stop()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("node", "cause"),
     [

@@ -76,7 +76,7 @@ def test_a_chart_that_was_drawn_before_the_canvas_opened_is_shown(flow, has_stop
     with closing(Desk(flow, frames.put)):
         while (frame := frames.get(timeout=60))["kind"] != "live":
             pass
-    (event,) = frame["events"]
+    (event,) = (each for each in frame["events"] if each["kind"] != "debug")
     assert (event["kind"], event["node"]) == ("display", "chart")
     assert "Oslo" in str(event["bundle"])
 

@@ -543,6 +543,7 @@ def test_comparing_other_text_with_a_datetime_is_reported() -> None:
     assert "Cannot compare soon with a date" in log
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_sandboxed", [False, True])
 @pytest.mark.parametrize(
     ("code", "outputs", "is_lost"),

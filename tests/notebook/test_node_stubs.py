@@ -73,6 +73,7 @@ def test_the_examples_in_the_help_run():
     exec(PROGRAM + examples(), {})
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("checker", ["basedpyright", pytest.param("mypy", marks=pytest.mark.long)])
 def test_a_type_checker_accepts_the_examples_and_reports_each_mistake(checker, tmp_path: Path):
     program = PROGRAM + examples() + MISTAKES

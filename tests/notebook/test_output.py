@@ -62,11 +62,13 @@ def executed(tmp_path_factory: pytest.TempPathFactory) -> nbformat.NotebookNode:
     return NotebookClient(notebook, km=manager, **options).execute(cleanup_kc=True)
 
 
+@pytest.mark.integration
 def test_an_executed_notebook_is_small_and_holds_no_dead_canvas(executed):
     assert "widgets" not in executed.metadata
     assert len(json.dumps(executed)) < 20_000
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("way", ["executed", "saved in JupyterLab"])
 def test_a_page_made_of_a_notebook_shows_the_picture(executed, way):
     notebook = nbformat.from_dict(executed)

@@ -230,6 +230,7 @@ def test_exported_code_has_no_pins(rate):
     assert "stale" not in rate.to_python() + rate.to_notebook().read_text()
 
 
+@pytest.mark.integration
 def test_a_notebook_that_runs_in_batch_ignores_pins(rate):
     notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(CALL)])
     client = NotebookClient(notebook, km=kernel_manager("python3"), startup_timeout=120)
@@ -237,6 +238,7 @@ def test_a_notebook_that_runs_in_batch_ignores_pins(rate):
     assert [output["text"] for output in notebook.cells[0].outputs] == ["fresh\n"]
 
 
+@pytest.mark.integration
 def test_a_script_that_a_flow_starts_ignores_pins(rate, tmp_path):
     (tmp_path / "call.py").write_text(CALL)
     outer = Flow("outer")

@@ -103,6 +103,7 @@ def test_the_api_answers_and_refuses(unpack, monkeypatch):
     assert years[-1] == {"year": 2007, "pop": 4627926, "lifeExp": 80.196}
 
 
+@pytest.mark.integration
 def test_the_second_notebook_gets_the_result_of_the_first(unpack):
     with unpack("notebook-workflow").run() as run:
         assert first(run, "results")["company"] == "AAPL"
@@ -113,6 +114,7 @@ def test_node_reds_nodes_find_the_flowers(unpack):
         assert first(run, "flowers") == "virginica: 6.6 cm"
 
 
+@pytest.mark.integration
 def test_the_manuals_answer_with_their_source(unpack):
     flow = unpack("ask-documents")
     with flow.run() as run:

@@ -28,6 +28,7 @@ print(next(int(line.split()[1]) // 1024 for line in lines if line.startswith("Vm
 """Prints the most memory that the process had. (`getrusage` counts what started it, too.)"""
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not Path("/proc/self/status").exists(), reason="only Linux has /proc")
 def test_a_flow_of_20_000_nodes_is_shared_in_less_than_600_mb():
     peak = subprocess.run([sys.executable, "-c", LARGE], capture_output=True, text=True, check=True)

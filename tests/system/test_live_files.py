@@ -81,6 +81,7 @@ def rows_of_a_copy():
     return rows_in_another_process("copy.db")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "read",
     [
@@ -105,6 +106,7 @@ def test_a_reader_sees_a_commit_and_keeps_the_locks_of_the_process(add_row, read
     assert read() != before
 
 
+@pytest.mark.integration
 def test_a_new_revision_does_not_get_the_log_of_the_old_database(add_row):
     rows_on_a_worker()
     with closing(sqlite3.connect("worker/a.db", isolation_level=None)) as other:
@@ -114,6 +116,7 @@ def test_a_new_revision_does_not_get_the_log_of_the_old_database(add_row):
     assert rows_in_another_process("worker/a.db") == 2
 
 
+@pytest.mark.integration
 def test_a_database_too_large_for_memory_is_read_from_a_copy(add_row, monkeypatch):
     monkeypatch.setattr(live_files, "_MAX_IN_MEMORY_BYTES", 0)
     add_row()

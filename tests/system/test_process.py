@@ -13,6 +13,8 @@ import pytest
 from vgd_kernel.system import process
 from vgd_kernel.system.process import PIPE, TimeoutExpired
 
+pytestmark = pytest.mark.starts("python", "sh")
+
 PIPES = {"stdin": PIPE, "stdout": PIPE, "stderr": PIPE}
 WITH_CHILD = ("sh", "-c", "sleep 300 & echo $!; wait")
 IGNORES_SIGTERM = ("sh", "-c", "trap '' TERM; echo ready; exec sleep 300")

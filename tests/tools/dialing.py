@@ -24,6 +24,9 @@ _own_addresses: set[tuple[str | None, int | None]] = set()
 refused: list[str] = []
 """What was dialed in spite of the rule; ``conftest.py`` reports and clears it."""
 
+may_download = True
+"""Whether the current test may download a model; `tiers` sets it."""
+
 _REAL = {"connect": socket.socket.connect, "connect_ex": socket.socket.connect_ex}
 _resolve = socket.getaddrinfo
 
@@ -77,7 +80,7 @@ def _guarded(connect: Any) -> Any:
 
 def _downloads() -> bool:
     modules = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_stack(None))
-    return any(module.startswith("huggingface_hub.") for module in modules)
+    return may_download and any(module.startswith("huggingface_hub.") for module in modules)
 
 
 def _is_own(host: str, port: int, family: int) -> bool:

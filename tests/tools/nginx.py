@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import shutil
 import subprocess
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
+
+import programs
 
 GUIDE = Path(__file__).parents[2] / "notebooks/18_for_administrators.ipynb"
 
@@ -38,15 +38,14 @@ def nginx(
     folder: Path, port: int, own_words: Mapping[str, str], location: str = ""
 ) -> Iterator[None]:
     """Run it on a port of loopback, with one's own addresses in place of the guide's."""
-    program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin")
-    assert program, "nginx is not installed: run tests/tools/need_tools.sh"
+    programs.require("nginx")
     text = "".join("".join(cell["source"]) for cell in json.loads(GUIDE.read_bytes())["cells"])
     (location,) = [location] if location else re.findall(r"^```nginx\n(.*?)^```", text, re.M | re.S)
     for theirs, own in own_words.items():
         location = location.replace(theirs, own)
     folder.mkdir()
     (folder / "nginx.conf").write_text(CONFIG.format(port=port, location=location))
-    with subprocess.Popen([program, "-p", folder, "-c", "nginx.conf", "-e", "stderr"]) as process:
+    with subprocess.Popen(["nginx", "-p", folder, "-c", "nginx.conf", "-e", "stderr"]) as process:
         try:
             yield
         finally:

@@ -11,24 +11,17 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+import programs
 from ports import free_port
 
 PASSWORD = "p4ss-of-the-test"
 
 
-def programs() -> Path | None:
-    """Return the folder of PostgreSQL's programs; Debian keeps it off the PATH."""
-    initdb = shutil.which("initdb") or max(
-        Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=""
-    )
-    return Path(initdb).resolve().parent if initdb else None
-
-
 @contextlib.contextmanager
 def postgres() -> Iterator[str]:
     """Yield the URL of a running server."""
-    folder = programs()
-    assert folder is not None, "no PostgreSQL; tests/tools/need_tools.sh installs it"
+    programs.require("postgresql")
+    folder = Path(shutil.which("initdb")).resolve().parent
     account = {"user": "nobody"} if os.getuid() == 0 else {}  # it refuses to run as root
     with tempfile.TemporaryDirectory(prefix="vgd-postgres-") as home:
         Path(home, "password").write_text(PASSWORD)

@@ -7,6 +7,7 @@ import subprocess
 from contextlib import AbstractContextManager
 from pathlib import Path
 
+import programs
 from nginx import nginx
 
 REFERENCE = Path(__file__).parents[2] / "notebooks/reference/device-networks.md"
@@ -14,6 +15,7 @@ REFERENCE = Path(__file__).parents[2] / "notebooks/reference/device-networks.md"
 
 def tinyproxy_command(folder: Path, host: str, port: int, allowed_port: int) -> tuple[str, ...]:
     """Return the command of a proxy that asks for ``mia:secret`` and connects to one port."""
+    programs.require("tinyproxy")
     config = folder / "tinyproxy.conf"
     config.write_text(
         f"Listen {host}\nPort {port}\nConnectPort {allowed_port}\nBasicAuth mia secret\n"
@@ -25,6 +27,7 @@ def https_nginx(
     folder: Path, port: int, https_port: int, join_address: str
 ) -> tuple[AbstractContextManager[None], Path]:
     """Return an nginx on loopback that forwards /devices, and its self-signed certificate."""
+    programs.require("openssl")
     key, certificate = folder / "nginx.key", folder / "nginx.pem"
     subprocess.run(
         ("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=nginx",

@@ -1,14 +1,19 @@
-"""Run `make check` and the whole suite, in parts of which a few run side by side.
+"""Runs one tier of the tests, in parts of which a few run side by side.
 
-Browser tests wait for pages and kernels, those of whole installations and clusters for processes;
-so two cores have room for more than two parts. The longest parts start first, so that no core is
-left idle at the end. The duration of every test is written to ``tests/artifacts/durations.tsv``.
-With arguments it is plain pytest: ``make test ARGS="tests/model -x"``.
+    python tests/tools/run_tests.py unit                 # or integration, or long
+    python tests/tools/run_tests.py unit tests/model -x
+
+With more arguments it is one plain pytest. If those name files or folders, all tests in them run,
+except that the long tests run only with ``long``.
+
+Browser tests wait for pages and kernels, and cluster tests for processes, so two cores have room
+for more than two parts. The longest parts start first, so that no core is left idle at the end.
 """
 
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import signal
 import subprocess
@@ -16,74 +21,98 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor, as_completed
+from collections import Counter
+from collections.abc import Sequence
+from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from pathlib import Path
 from types import FrameType
-from xml.etree import ElementTree
+from typing import NamedTuple
 
+import programs
 import psutil
+from tiers import INTEGRATION_FOLDERS
 
-PYTEST = (sys.executable, "-u", "-m", "pytest", "--durations=5")
-CHECK = ("env", "-u", "MAKEFLAGS", "make", "check")
+PYTEST = (sys.executable, "-u", "-m", "pytest")
+VITEST = ("npm", "run", "--silent", "test", "--", "--reporter=default", "--reporter=json")
 NO_TESTS = 5
-"""The exit code of pytest when a part has only tests that are marked ``long``."""
+"""The exit code of pytest when all tests of a part are in other tiers."""
 
-DURATIONS = Path("tests/artifacts/durations.tsv")
-BUDGET_S = 20 * 60
+ARTIFACTS = Path("tests/artifacts")
+BUDGET_S = {"unit": 6 * 60, "integration": 20 * 60}
 """A longer run gets a warning, but does not fail: the machine may be slow or busy."""
 
 AT_ONCE = min((os.cpu_count() or 1) + 2, 8)
 """Parts that run side by side."""
 
+PROGRESS_S = 10.0
 GRACE_S = 20.0
-"""Time for tests to end their servers and browsers; then those are killed."""
+"""Time for tests to stop their servers and browsers; then those are killed."""
 
 SHARED_PAGE = "shared page"
 """Stands for the browser tests that use one JupyterLab, for as long as they run in one part."""
 
-CHANGES_NETWORK = "tests/integration/test_cut_network.py"
-"""It adds network interfaces, which makes Chromium abort its requests, also those to this machine.
-
-So it runs first, beside `make check` alone.
-"""
-
-GROUPS = (
-    (CHANGES_NETWORK, 1),
-    (SHARED_PAGE, 3),
-    ("tests/integration", 4),
-    ("tests/integration/test_notebooks.py", 1),
-    ("tests/features", 3),
-    ("tests/e2e", 3),
-    ("tests", 5),
-    ("tests/integration/test_hub.py", 1),
-    ("tests/install", 1),
-)
-"""A path, and the number of parts for it; those with the longest parts come first.
+GROUPS = {
+    "unit": {"tests/test_main_job.py": 1, "tests/features": 2, "tests": 2},
+    "integration": {
+        SHARED_PAGE: 3,
+        "tests/integration": 4,
+        "tests/integration/test_notebooks.py": 1,
+        "tests/features": 2,
+        "tests/e2e": 3,
+        "tests": 2,
+        "tests/integration/test_hub.py": 1,
+        "tests/install": 1,
+    },
+}
+"""For each tier, paths with their number of parts; those with the longest parts come first.
 
 A file belongs to the most specific path that it is below, so a new folder needs no entry.
 """
 
 ending = threading.Event()
-"""Nothing more begins."""
+"""Set when no more parts may start."""
+
+
+class Outcome(NamedTuple):
+    name: str
+    outcome: str
+    duration_s: float
 
 
 @dataclass(frozen=True)
-class Result:
-    """How a part ended; ``cpu_s`` includes the processes that it has waited for."""
+class Part:
+    """A command that runs tests, and the file to which it writes their outcomes."""
 
-    code: int
-    output: str
-    wall_s: float
-    cpu_s: float
+    title: str
+    command: Sequence[str]
+    results: Path
+
+    def outcomes(self) -> list[Outcome]:
+        """Return the tests that have finished so far."""
+        text = self.results.read_text("utf-8") if self.results.exists() else ""
+        if self.results.suffix == ".jsonl":  # from tiers.py; the last line may be incomplete
+            return [Outcome(*json.loads(line)) for line in text.split("\n")[:-1]]
+        try:
+            files = json.loads(text)["testResults"]
+        except ValueError:  # vitest writes it at the end
+            return []
+        return [
+            Outcome(
+                f"{os.path.relpath(file['name'])}::{test['fullName']}",
+                test["status"] if test["status"] in ("passed", "failed") else "skipped",
+                test.get("duration", 0) / 1000,
+            )
+            for file in files
+            for test in file["assertionResults"]
+        ]
 
 
-def group_of(file: Path) -> str:
+def group_of(file: Path, tier: str) -> str:
     """Return the one entry of `GROUPS` that a test file belongs to."""
     if file.is_relative_to("tests/e2e") and "pytest.mark.shared" in file.read_text("utf-8"):
         return SHARED_PAGE
-    return max((path for path, _ in GROUPS if file.is_relative_to(path)), key=len)
+    return max((path for path in GROUPS[tier] if file.is_relative_to(path)), key=len)
 
 
 def split(files: Sequence[Path], count: int) -> list[list[Path]]:
@@ -95,21 +124,35 @@ def split(files: Sequence[Path], count: int) -> list[list[Path]]:
     return [run for run in runs if run]
 
 
-def parts() -> dict[str, list[Path]]:
+def files_by_part(tier: str) -> dict[str, list[Path]]:
     """Return the test files of each part by its title, in the order in which the parts start."""
-    groups: dict[str, list[Path]] = {name: [] for name, _ in GROUPS}
+    groups: dict[str, list[Path]] = {name: [] for name in GROUPS[tier]}
     for file in sorted(Path("tests").rglob("test_*.py")):
-        if not {"artifacts", "node_modules"} & set(file.parts):
-            groups[group_of(file)].append(file)
+        is_excluded = tier == "unit" and any(map(file.is_relative_to, INTEGRATION_FOLDERS))
+        if not is_excluded and not {"artifacts", "node_modules"} & set(file.parts):
+            groups[group_of(file, tier)].append(file)
     return {
         f"{name} ({number} of {count})" if count > 1 else name: files
-        for name, count in GROUPS
+        for name, count in GROUPS[tier].items()
         for number, files in enumerate(split(groups[name], count), 1)
     }
 
 
+def parts_of(tier: str, folder: Path) -> list[Part]:
+    """Return the parts of a tier, which write their results to a folder."""
+    parts = []
+    for number, (title, files) in enumerate(files_by_part(tier).items()):
+        results = folder / f"{number}.jsonl"
+        options = ("-q", f"--tier={tier}", f"--results={results}")
+        parts.append(Part(title, [*PYTEST, *options, *map(str, files)], results))
+    if tier == "unit":
+        results = folder / "web.json"
+        parts.append(Part("tests/web", [*VITEST, f"--outputFile.json={results}"], results))
+    return parts
+
+
 def end(number: int, frame: FrameType | None) -> None:
-    """End with all that was started: who ends this process alone does not reach the others."""
+    """Stop all descendants and exit; a signal to this process alone does not reach them."""
     ending.set()
     started = psutil.Process().children(recursive=True)
     for process in started:
@@ -122,35 +165,23 @@ def end(number: int, frame: FrameType | None) -> None:
     sys.exit(128 + number)
 
 
-def run(command: Sequence[str]) -> Result:
-    """Run a part.
+def run(part: Part) -> bool:
+    """Run a part, print its verdict, with its output if it fails, and return whether it passed.
 
     Each has a session of its own. Linux shares the processors evenly among sessions, and every
     kernel, server and browser has one: in a common one the parts would all wait for those.
     """
     if ending.is_set():
-        return Result(1, "", 0, 0)
+        return False
     began_s = time.monotonic()
     with tempfile.TemporaryFile("a+", encoding="utf-8", errors="replace") as output:
-        process = subprocess.Popen(
-            command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
-        )
-        _, status, usage = os.wait4(process.pid, 0)
-        code = process.returncode = os.waitstatus_to_exitcode(status)
+        streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
+        code = subprocess.call(part.command, start_new_session=True, **streams)
+        has_passed = code in (0, NO_TESTS)
         output.seek(0)
-        return Result(
-            0 if code == NO_TESTS else abs(code),
-            output.read(),
-            time.monotonic() - began_s,
-            usage.ru_utime + usage.ru_stime,
-        )
-
-
-def durations(reports: Iterable[Path]) -> Iterator[tuple[float, str]]:
-    """Yield the seconds and the name of each test in JUnit reports."""
-    for report in reports:
-        for case in ElementTree.parse(report).iter("testcase"):
-            yield float(case.get("time", 0)), f"{case.get('classname')}::{case.get('name')}"
+        verdict = "ok" if has_passed else f"{output.read()}\nFAILED with exit code {code}"
+    print(f"{verdict}: {part.title}, in {minutes(time.monotonic() - began_s)}", flush=True)
+    return has_passed
 
 
 def minutes(seconds: float) -> str:
@@ -158,69 +189,67 @@ def minutes(seconds: float) -> str:
     return "{}:{:02}".format(*divmod(round(seconds), 60))
 
 
-def summary(title: str, result: Result) -> str:
-    """Return the line of a part."""
-    verdict = "FAILED" if result.code else "passed"
-    return f"{verdict}  wall {minutes(result.wall_s):>5}  CPU {minutes(result.cpu_s):>5}  {title}"
-
-
-def run_all(commands: dict[str, Sequence[str]]) -> int:
-    """Run commands, and print each by its title as soon as it ends; return 0 if all pass."""
-    began_s, results = time.monotonic(), {}
-    psutil.cpu_percent()  # the next call tells the share since this one
-    print(f"Running {len(commands)} parts, {AT_ONCE} at a time.", flush=True)
+def run_parts(tier: str, parts: Sequence[Part]) -> int:
+    """Run parts, show their progress and report on them; return 0 if all pass."""
+    began_s = time.monotonic()
+    print(f"Running the {tier} tests in {len(parts)} parts, {AT_ONCE} at a time.", flush=True)
     with ThreadPoolExecutor(AT_ONCE) as threads:
         try:
-            titles = {}
-            for title, command in commands.items():
-                part = threads.submit(run, command)
-                titles[part] = title
-                if title == CHANGES_NETWORK:
-                    part.result()
-            for part in as_completed(titles):
-                title, result = titles[part], part.result()
-                results[title] = result
-                progress = f"[{len(results)}/{len(commands)}]"
-                print(f"\n{progress} {summary(title, result)}\n{result.output}", flush=True)
+            futures = [threads.submit(run, part) for part in parts]
+            pending = set(futures)
+            while pending := wait(pending, PROGRESS_S, FIRST_COMPLETED).not_done:
+                counts = Counter(test.outcome for part in parts for test in part.outcomes())
+                print(
+                    f"  {minutes(time.monotonic() - began_s):>5}  {counts.total()} tests done, "
+                    f"{counts['failed']} failing; {len(pending)} of {len(parts)} parts left",
+                    flush=True,
+                )
         finally:
-            threads.shutdown(cancel_futures=True)  # after Ctrl+C nothing more begins
-    total = Result(
-        max(result.code for result in results.values()),
-        "",
-        time.monotonic() - began_s,
-        sum(result.cpu_s for result in results.values()),
-    )
-    print(f"The processors were busy for {psutil.cpu_percent():.0f}% of the time.")
-    print(*(summary(title, results[title]) for title in commands), sep="\n")
-    print(summary("total", total))
-    if total.wall_s > BUDGET_S:
-        print(f"WARNING: the run took longer than {minutes(BUDGET_S)} minutes; see {DURATIONS}.")
-    return total.code
+            threads.shutdown(cancel_futures=True)  # after Ctrl+C nothing more starts
+    tests = []
+    for part, future in zip(parts, futures, strict=True):
+        tests += (outcomes := part.outcomes())
+        if not future.result() and all(test.outcome != "failed" for test in outcomes):
+            tests.append(Outcome(f"{part.title} stopped with an error", "failed", 0))
+    return report(tier, tests, time.monotonic() - began_s)
 
 
-def run_suite() -> int:
-    """Run the checks and all parts, and write the durations of their tests."""
+def report(tier: str, tests: Sequence[Outcome], wall_s: float) -> int:
+    """Print the slowest and the failed tests, and then the summary; return the exit code."""
+    slowest = sorted(tests, key=lambda test: -test.duration_s)
+    rows = [f"{test.duration_s:.2f}\t{test.name}\n" for test in slowest]
+    ARTIFACTS.mkdir(exist_ok=True)
+    (durations := ARTIFACTS / f"durations-{tier}.tsv").write_text("".join(rows), "utf-8")
+    print(f"\nThe slowest tests, in seconds (all are in {durations}):\n{''.join(rows[:10])}")
+    bad_outcomes = ("failed", "skipped") if tier == "unit" else ("failed",)
+    failures = [test for test in tests if test.outcome in bad_outcomes]
+    for test in failures:
+        print(f"{test.outcome.upper()} {test.name}")
+    print(f"The {tier} tests took {minutes(wall_s)}.")
+    if wall_s > BUDGET_S[tier]:
+        print(f"WARNING: they should take at most {minutes(BUDGET_S[tier])} on two idle cores.")
+    counts = Counter(test.outcome for test in tests)
+    skipped = f", {counts['skipped']} skipped" if counts["skipped"] else ""
+    print(f"{counts['passed']} passed, {counts['failed']} failed{skipped}")
+    return 1 if failures or not tests else 0
+
+
+def main(tier: str, *arguments: str) -> int:
+    signal.signal(signal.SIGTERM, end)
+    if not arguments and tier != "unit":
+        programs.install(tier)
+    if arguments or tier == "long":
+        names_tests = any(Path(each.partition("::")[0]).exists() for each in arguments)
+        selection = [] if names_tests and tier == "unit" else [f"--tier={tier}"]
+        return subprocess.call([*PYTEST, "--durations=10", *selection, *arguments])
     for number in (signal.SIGINT, signal.SIGHUP):  # a terminal does not reach other sessions
         signal.signal(number, end)
-    with tempfile.TemporaryDirectory() as reports:
-        commands = [
-            (title, [*PYTEST, "-q", f"--junitxml={reports}/{number}.xml", *map(str, files)])
-            for number, (title, files) in enumerate(parts().items())
-        ]
-        commands.insert(0, ("make check", list(CHECK)))  # its findings come early
-        code = run_all(dict(commands))
-        rows = sorted(durations(Path(reports).iterdir()), reverse=True)
-    DURATIONS.parent.mkdir(exist_ok=True)
-    DURATIONS.write_text("".join(f"{seconds:.2f}\t{name}\n" for seconds, name in rows), "utf-8")
-    return code
-
-
-def main() -> int:
-    """Run what was asked for."""
-    signal.signal(signal.SIGTERM, end)
-    asked = sys.argv[1:]
-    return subprocess.call([*PYTEST, *asked]) if asked else run_suite()
+    with tempfile.TemporaryDirectory() as folder:
+        return run_parts(tier, parts_of(tier, Path(folder)))
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main(*sys.argv[1:]))
+    except programs.MissingProgramError as error:
+        sys.exit(str(error))

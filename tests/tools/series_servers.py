@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+import programs
 from ports import free_port
 from waiting import wait_until
 
@@ -38,6 +39,7 @@ def _running(command: list[str], ready: str, environment: dict[str, str]) -> Ite
 @contextlib.contextmanager
 def influxdb(folder: Path, port: int = 0, **limits: int) -> Iterator[str]:
     """Give the URL of an InfluxDB; limits are those of its table ``data``."""
+    programs.require("influxdb")
     address = f"127.0.0.1:{port or free_port()}"
     settings = {
         "REPORTING_ENABLED": "false",
@@ -66,6 +68,7 @@ def influxql(url: str, query: str, database: str = "") -> list[list[Any]]:
 @contextlib.contextmanager
 def victoria(folder: Path) -> Iterator[str]:
     """Give the URL of a VictoriaMetrics that shows points as soon as they are flushed."""
+    programs.require("victoria-metrics")
     address = f"127.0.0.1:{free_port()}"
     command = [
         "victoria-metrics",

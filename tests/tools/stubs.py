@@ -140,12 +140,11 @@ def _assembled():
 
 
 def _attributes(**constants):
-    yield '"""What a flow and a node have besides node methods, which avoid these names."""\n'
+    yield '"""The attribute names of flows and nodes, which node methods must avoid."""\n'
     for constant, names in constants.items():
         yield f'{constant} = frozenset("""'
         yield textwrap.indent(textwrap.fill(" ".join(names), 96), "    ")
         yield '""".split())  # fmt: skip # noqa: SIM905'
-    yield f"\n__all__ = {tuple(constants)}".replace("'", '"')
 
 
 def generated():

@@ -38,7 +38,7 @@ def measure_canvas(
 
     path = browser_path()
     if path is None:
-        print("no Chromium; `make test` installs it or says how", file=sys.stderr)
+        print("no Chromium; run: python tests/tools/programs.py chromium", file=sys.stderr)
         return 1
     measures: dict[str, Callable[[Browser], Iterator[Row]]] = {
         "canvas-page": lambda browser: page_rows(browser, quick=quick),

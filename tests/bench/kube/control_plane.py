@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 
 import dialing
 import httpx
+import programs
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from patience import PATIENCE_S, server_variables
 from ports import free_port
@@ -36,8 +37,8 @@ T = TypeVar("T")
 
 
 def program(name: str) -> str | None:
-    """Return where a program is: where need_tools.sh puts it, else on the PATH."""
-    return shutil.which(name, path=ROOT / ".venv/kubernetes/bin") or shutil.which(name)
+    programs.add_to_path()
+    return shutil.which(name)
 
 
 def missing_programs() -> list[str]:

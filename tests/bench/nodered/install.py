@@ -8,8 +8,9 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
+import programs
+
 HERE = Path(__file__).parent
-TOOLS = HERE.parents[1] / "tools" / "need_tools.sh"
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,12 +31,12 @@ class Installation:
 
 
 def install() -> Installation:
-    """Install what the lock file names, unless it is there, and the tools from Debian.
+    """Install what the lock file names, unless it is there, and the programs that drive the load.
 
     Raises:
         subprocess.CalledProcessError: npm or apt failed; they have said why.
     """
-    subprocess.run(["bash", str(TOOLS), "bench"], check=True)
+    programs.install("mosquitto", "wrk")
     modules = HERE / "node_modules"
     lock, done = HERE / "package-lock.json", modules / ".installed"
     if not done.is_file() or done.read_text("utf-8") != lock.read_text("utf-8"):

@@ -6,6 +6,7 @@ from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.model.security.confinement_rules import refused_nodes
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("rule", "refused"),
     [("npm:scripted", 0), ("npm:script*", 0), ("scripted", 1), ("npm:other", 2)],

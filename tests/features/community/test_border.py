@@ -115,12 +115,14 @@ VALUES = st.recursive(
 )
 
 
+@pytest.mark.integration
 @settings(deadline=None, max_examples=80)
 @given(VALUES)
 def test_every_value_comes_back_as_it_went(peer, value):
     assert shape(peer.run("value", value), {}) == shape(value, {})
 
 
+@pytest.mark.integration
 @settings(deadline=None, max_examples=50)
 @given(st.lists(st.sampled_from([list, dict, ErrorValue]), min_size=1, max_size=6), st.data())
 def test_circles_and_shared_parts_keep_their_shape(peer, kinds, data):
@@ -194,6 +196,7 @@ def test_a_value_that_is_too_deep_is_refused_and_the_next_one_crosses(peer):
     assert peer.run("value.length", b"x" * 5_000_000) == 5_000_000
 
 
+@pytest.mark.integration
 @pytest.mark.asyncio
 @pytest.mark.skipif(sys.platform == "win32", reason="needs signals")
 @pytest.mark.parametrize("gets_a_turn", [True, False])

@@ -13,6 +13,8 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.services.nodejs.executable import NoNodeJsError, find_nodejs
 
+pytestmark = pytest.mark.integration
+
 FORM = """\ufeff<!-- <script>RED.nodes.registerType("commented", {})</script> -->
 <style>:root { --valve: rgb(1, 2, 255); }</style>
 <script src="resources/@plant/valve/form.js"></script>

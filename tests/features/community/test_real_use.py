@@ -33,6 +33,7 @@ def payloads(messages):
     return [msg["payload"] for msg in messages]
 
 
+@pytest.mark.needs("mosquitto")
 async def test_traffic_goes_through_the_config_nodes_of_the_core(palette, tmp_path):
     async def greet(reader, writer):
         writer.write(b"secure")

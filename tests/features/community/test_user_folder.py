@@ -51,6 +51,7 @@ async def test_a_folder_has_the_nodes_that_node_red_would_load(make_palette, tmp
     assert manager.answer("remove", {"name": "d"})["packages"] == []
 
 
+@pytest.mark.integration
 async def test_a_folder_runs_no_code_until_its_flow_does(make_palette, tmp_path, monkeypatch):
     palette, home = make_palette(), tmp_path / "home"
     write_node(home / "extra/plain.js")
@@ -96,6 +97,7 @@ async def test_the_more_specific_package_rule_wins(allowed, denied, loads):
     assert PackageRules.of({"externalModules": {"palette": lists}}).loads("@a/b", "1.0.0") == loads
 
 
+@pytest.mark.integration
 async def test_a_subflow_module_runs_with_its_fields_secrets_and_dependencies(palette):
     body = """if (msg.payload === 'BAD') throw new Error('refused');
       flow.set('n', (flow.get('n') ?? 0) + 1);
@@ -150,6 +152,7 @@ RENEWING = """node.on('input', msg => {
 });"""
 
 
+@pytest.mark.integration
 async def test_renewed_credentials_last_until_a_person_changes_them(palette, tmp_path):
     settings = palette.settings.with_values({"store": {"state_dir": tmp_path / "state"}})
     palette.registry = palette.registry.with_guests(community_types(settings))
@@ -178,6 +181,7 @@ async def test_renewed_credentials_last_until_a_person_changes_them(palette, tmp
         assert await token() == "typed"
 
 
+@pytest.mark.integration
 async def test_credentials_have_the_labels_of_their_form_and_a_sandbox_is_named(palette, tmp_path):
     home = tmp_path / "home"
     (home / "nodes").mkdir(parents=True)

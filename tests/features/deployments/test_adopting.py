@@ -38,6 +38,7 @@ class NoCluster:
         """Nothing is to be done."""
 
 
+@pytest.mark.starts("python")
 async def test_a_refused_worker_keeps_a_deployment_until_it_has_ended(tmp_path, monkeypatch):
     """1. one of another version may still run it; 2. it ends, and others may have it."""
     monkeypatch.setattr(controller, "RETRY_S", 0.01)

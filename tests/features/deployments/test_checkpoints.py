@@ -482,6 +482,7 @@ class Publisher:
             assert await done is None
 
 
+@pytest.mark.needs("mosquitto")
 @pytest.mark.parametrize("version", ["4", "5"])
 async def test_a_persistent_session_keeps_the_topics_that_the_flow_has(worker, tmp_path, version):
     port = free_port()

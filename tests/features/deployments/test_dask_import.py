@@ -4,6 +4,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 SCRIPT = """
 import json, logging, os
 import dask.config
@@ -21,6 +23,7 @@ print(json.dumps({
 """
 
 
+@pytest.mark.integration
 def test_logging_stays_as_it_was_and_the_users_configuration_wins():
     ended = subprocess.run([sys.executable, "-c", SCRIPT], capture_output=True, check=True)
     found = json.loads(ended.stdout)

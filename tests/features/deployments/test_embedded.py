@@ -18,6 +18,7 @@ from vgd_kernel.services.cluster.config import ClusterSettings
 SLEEPER = "import time\nprint('up', flush=True)\ntime.sleep(60)"
 
 
+@pytest.mark.integration
 @pytest.mark.asyncio
 async def test_a_close_that_comes_before_the_scheduler_ends_the_workers_of_before(tmp_path):
     cluster = EmbeddedCluster(ClusterSettings(workers=1), tmp_path, ["false"], tmp_path)
@@ -52,6 +53,7 @@ time.sleep(60)
 """
 
 
+@pytest.mark.integration
 @pytest.mark.asyncio
 async def test_the_worker_that_replaces_a_killed_one_is_told_of_without_dask(tmp_path):
     command = [sys.executable, "-c", ANNOUNCER]
@@ -68,6 +70,7 @@ async def test_the_worker_that_replaces_a_killed_one_is_told_of_without_dask(tmp
         await cluster.close()
 
 
+@pytest.mark.integration
 @pytest.mark.asyncio
 async def test_a_deployment_says_why_the_workers_cannot_start_until_they_can(tmp_path, monkeypatch):
     broken = tmp_path / "site" / "zmq.py"

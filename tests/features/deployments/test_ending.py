@@ -34,6 +34,7 @@ def local(pid):
     return WorkerCard("w", "127.0.0.1", closed_port(), closed_port(), "", pid=pid)
 
 
+@pytest.mark.starts("python")
 async def test_a_worker_of_this_machine_is_ended(process):
     worker = process("vgd", "worker")
     await has_exited(local(worker.pid))  # False when the system takes long to end it
@@ -41,6 +42,7 @@ async def test_a_worker_of_this_machine_is_ended(process):
     assert await has_exited(local(worker.pid))
 
 
+@pytest.mark.starts("python")
 async def test_a_worker_that_is_spared_is_only_looked_at(process):
     worker = process("vgd", "worker")
     assert not await has_exited(local(worker.pid), spare=True)
@@ -49,6 +51,7 @@ async def test_a_worker_that_is_spared_is_only_looked_at(process):
     assert await has_exited(local(worker.pid), spare=True)
 
 
+@pytest.mark.starts("python")
 async def test_a_process_that_is_no_worker_is_left_alone(process):
     other = process("something else")
     assert await has_exited(local(other.pid))

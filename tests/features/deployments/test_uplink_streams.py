@@ -93,6 +93,7 @@ async def test_both_sides_need_a_certificate_of_the_right_authority_and_role(tmp
         assert site.ends == []
 
 
+@pytest.mark.needs("tinyproxy")
 @pytest.mark.asyncio
 async def test_a_proxy_that_refuses_is_named_without_its_password(tmp_path, request):
     processes, port = Processes(tmp_path), free_port()

@@ -49,6 +49,7 @@ def old(tmp_path_factory):
         yield folder, server, json.loads((folder / "result.json").read_text())
 
 
+@pytest.mark.integration
 def test_chat_records_and_sessions_open_and_continue(old, monkeypatch):
     folder, server, result = old
     monkeypatch.chdir(folder)

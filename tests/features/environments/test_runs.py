@@ -42,6 +42,7 @@ def flow(requirement, run_in="loop"):
     ]  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.asyncio
 async def test_a_run_needs_consent_once_and_then_keeps_its_versions(tmp_path):
     def publish(version):

@@ -38,6 +38,7 @@ def server(tmp_path):
         yield Cache(tmp_path / "server", EnvironmentSettings(package_index=url))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_folder", [False, True])
 async def test_a_device_installs_what_the_server_sends(tmp_path, server, is_folder):
     if is_folder:
@@ -57,6 +58,7 @@ async def test_a_device_installs_what_the_server_sends(tmp_path, server, is_fold
         await send_wheel(device, lock, server.put(b"of another flow"), server, print)
 
 
+@pytest.mark.integration
 async def test_a_lock_covers_other_platforms_and_pythons(tmp_path, server):
     needs = ['pins; platform_machine == "armv7l"']
     theirs = wheel(tmp_path, "gauge", "1.0", requires=needs, tag="cp313-cp313-linux_armv7l")
@@ -70,6 +72,7 @@ async def test_a_lock_covers_other_platforms_and_pythons(tmp_path, server):
         lock.select()
 
 
+@pytest.mark.integration
 async def test_a_wheel_that_changed_after_locking_is_refused(tmp_path, server):
     wheel(tmp_path, "gauge", "1.0")
     (locked,) = (await resolve(["gauge"], server)).wheels.values()

@@ -18,6 +18,8 @@ from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.moves import Move
 
+pytestmark = pytest.mark.integration
+
 RUN = "/jobs/{id}/runs/{run}"
 ENTRY = RUN + "/history/{entry}"
 MESSAGES = "/deployments/{name}/recordings"

@@ -17,10 +17,12 @@ def runs(tmp_path_factory):
     return [json.loads(line) for line in ended.stdout.splitlines()]
 
 
+@pytest.mark.integration
 def test_each_due_time_has_one_run_that_succeeded_in_the_end(runs):
     assert [(run["due"], run["state"]) for run in runs] == [(n, "succeeded") for n in range(1, 8)]
 
 
+@pytest.mark.integration
 def test_what_had_not_begun_is_begun_once_and_what_went_on_is_tried_again(runs):
     assert [(run["attempt"], run["begun"]) for run in runs] == [
         (1, 1),  # died before the run was written down

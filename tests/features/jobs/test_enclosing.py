@@ -63,7 +63,7 @@ class Mailbox:
 
 
 @pytest.mark.asyncio
-@pytest.mark.skipif(not pdf.find_browser(), reason="no browser prints PDF here")
+@pytest.mark.needs("chromium")
 async def test_a_success_is_mailed_with_owner_hub_link_and_report(root):
     job, mailbox = job_with(on=["success"], attach=["html", "pdf", "tables"]), Mailbox()
     store, sessions = Store(root / "state"), []

@@ -56,6 +56,7 @@ class Sender:
         assert await sent is None
 
 
+@pytest.mark.needs("mosquitto")
 @pytest.mark.asyncio
 async def test_messages_start_jobs_also_those_that_came_while_no_server_ran(
     begin, tmp_path, runner, finished, subscribed
@@ -83,6 +84,7 @@ async def test_messages_start_jobs_also_those_that_came_while_no_server_ran(
         await sender.client.close()
 
 
+@pytest.mark.needs("mosquitto")
 @pytest.mark.asyncio
 async def test_a_message_that_comes_again_because_the_server_died_starts_no_second_run(
     begin, tmp_path, runner, finished, subscribed, monkeypatch

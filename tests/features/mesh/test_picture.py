@@ -158,6 +158,7 @@ def test_bootstrap_addresses_are_completed_or_refused(tmp_path):
             read_settings(tmp_path, {"VGD_BOOTSTRAP": wrong})
 
 
+@pytest.mark.integration
 def test_on_one_machine_no_member_starts_and_its_libraries_are_not_loaded():
     code = """
 import asyncio, sys

@@ -22,6 +22,7 @@ def flow(label):
     ]  # fmt: skip
 
 
+@pytest.mark.needs("promtool")
 @pytest.mark.asyncio
 async def test_a_deployment_is_counted_by_revision_and_prometheus_reads_it(platform):
     deployments, collector = platform.deployments, platform.collector

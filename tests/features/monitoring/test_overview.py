@@ -136,6 +136,7 @@ def test_a_time_of_top_may_leave_out_its_date():
     assert moment("2026-12-24T14:05+00:00") == 1_798_121_100
 
 
+@pytest.mark.needs("promtool")
 def test_the_dashboard_has_a_panel_for_each_metric_with_queries_that_prometheus_takes(tmp_path):
     panels = dashboard()["panels"]
     queries = [target["expr"] for panel in panels for target in panel.get("targets", ())]

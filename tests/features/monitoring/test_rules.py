@@ -71,6 +71,7 @@ def summed(steps):
     return [sum(steps[:step]) for step in range(STEPS)]
 
 
+@pytest.mark.needs("promtool")
 def test_promtool_fires_and_resolves_the_built_in_alerts_at_the_same_moments(tmp_path):
     plant, blind, down = ({"flow": name} for name in ("plant", "blind", "down"))
     worker = {"worker": "w"}
@@ -124,6 +125,7 @@ def test_promtool_fires_and_resolves_the_built_in_alerts_at_the_same_moments(tmp
     promtool_agrees(tmp_path, series, alert_rule_test=checks)
 
 
+@pytest.mark.needs("promtool")
 def test_promtool_gets_the_same_value_for_every_function_and_operator(tmp_path):
     rng = random.Random(1)
     series = [("info", {"flow": "x", "name": "first"}, during(1, 1))]

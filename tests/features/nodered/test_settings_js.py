@@ -21,6 +21,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import Settings
 from vgd_kernel.testing.nodered.fixtures import make_certificate
 
+pytestmark = pytest.mark.integration
+
 UNLOADABLE = "require('a-missing-package');\n"
 DEFAULTS = """flowFile: 'flows.json', flowFilePretty: true, uiPort: process.env.NO_PORT || 1880,
   diagnostics: {enabled: true, ui: true}, runtimeState: {enabled: false, ui: false}, telemetry: {},

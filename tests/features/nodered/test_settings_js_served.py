@@ -16,6 +16,8 @@ from waiting import PATIENCE_S, wait_until
 from websockets.exceptions import InvalidHandshake
 from websockets.sync.client import connect
 
+pytestmark = pytest.mark.integration
+
 HASH = bcrypt.hashpw(b"letmein", bcrypt.gensalt(4)).decode()
 FAMILY = ("family", "letmein")
 KEY = {"X-Key": "k"}

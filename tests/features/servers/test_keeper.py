@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import math
-import shutil
 import sqlite3
 from functools import partial
 from types import SimpleNamespace
@@ -27,7 +26,7 @@ from vgd_kernel.system.sqlite import UnwritableError
 
 pytestmark = [
     pytest.mark.asyncio,
-    pytest.mark.skipif(shutil.which("etcd") is None, reason="no etcd on the PATH"),
+    pytest.mark.needs("etcd"),
 ]
 
 

@@ -27,7 +27,7 @@ from vgd_kernel.system.sqlite import Database, UnwritableError
 
 pytestmark = [
     pytest.mark.asyncio,
-    pytest.mark.skipif(shutil.which("etcd") is None, reason="no etcd on the PATH"),
+    pytest.mark.needs("etcd"),
 ]
 
 

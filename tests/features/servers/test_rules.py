@@ -170,6 +170,7 @@ def test_what_a_server_lacks_to_be_one_of_several_is_named(program, listen, text
         choose_place(StoreSettings(etcd_program=program), listen)
 
 
+@pytest.mark.integration
 def test_one_server_imports_nothing_of_several(tmp_path):
     code = (
         "import sys, vgd_kernel.features.servers.extension, vgd_kernel.features.servers.routes\n"

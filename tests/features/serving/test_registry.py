@@ -132,6 +132,7 @@ def test_a_python_file_is_not_run_when_it_is_added(vgd):
     assert not Path("ran").exists()
 
 
+@pytest.mark.integration
 def test_a_model_of_hugging_face_is_kept_with_its_files(models, registry):
     models.add("Xenova/all-MiniLM-L6-v2", "meaning")
     cat, kitten, tax = loaded(registry, "meaning")(["a cat", "a kitten", "tax law"])["embedding"]

@@ -94,6 +94,7 @@ def curious(path):
     return os.getpid()
 
 
+@pytest.mark.integration
 async def test_a_confining_policy_holds_for_a_model_that_is_code(models, registry, tmp_path):
     models.add(curious, "curious")
     (secret := tmp_path / "secret").write_text("private")
@@ -105,6 +106,7 @@ async def test_a_confining_policy_holds_for_a_model_that_is_code(models, registr
     assert (pid != os.getpid(), len(confined.errors)) == (True, 1)
 
 
+@pytest.mark.integration
 async def test_any_model_can_be_sent_to_the_sandbox(registry):
     assert payloads_of(await predicted(registry, [[1, 2]], model="sum", run_in="sandbox")) == [[21]]
 

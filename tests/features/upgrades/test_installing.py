@@ -34,6 +34,7 @@ async def installed(tmp_path, cache, needs=NOTHING):
     return await install(Versions(tmp_path), "ab", lock, Base.of_process(), cache, timeout_s=600)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("has_uv", [True, False])
 async def test_the_new_environment_has_the_changes_and_all_other_packages(
     tmp_path, cache, monkeypatch, has_uv
@@ -49,6 +50,7 @@ async def test_the_new_environment_has_the_changes_and_all_other_packages(
     assert output.split() == ["99", version("msgspec")]
 
 
+@pytest.mark.integration
 async def test_a_version_that_cannot_be_imported_is_removed(tmp_path, cache):
     wheel(tmp_path / "index", "visualgriddev", "9", FILES | {MAIN: "import absent"})
     with pytest.raises(FlowError, match="No module named 'absent'"):
@@ -56,6 +58,7 @@ async def test_a_version_that_cannot_be_imported_is_removed(tmp_path, cache):
     assert list(Versions(tmp_path).folder.iterdir()) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("line", ["other", "cronsim @ file:///absent", "-r absent.txt"])
 async def test_a_device_gets_only_what_the_version_requires(tmp_path, cache, line):
     wheel(tmp_path / "index", "visualgriddev", "9", FILES, ["cronsim"])

@@ -18,6 +18,7 @@ from vgd_kernel.nodes.function.exec import Exec
 from vgd_kernel.testing import NodeOutcome, run_node
 
 pytestmark = [
+    pytest.mark.starts("sh"),
     pytest.mark.asyncio,
     pytest.mark.skipif(sys.platform == "win32", reason="the commands are those of a POSIX shell"),
 ]

@@ -124,6 +124,7 @@ def test_a_path_is_no_module(play: Play) -> None:
         play("function", {"libs": [{"var": "mine", "module": "../mine.js"}]}, {})
 
 
+@pytest.mark.integration
 def test_a_setting_keeps_code_from_files(play: Play, tmp_path: Path) -> None:
     (tmp_path / "note").write_text("kept")
     func = (

@@ -21,7 +21,7 @@ from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.services.nodejs.functions.companions import FunctionCompanions
 from vgd_kernel.testing.engines import engines
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 ROOT = Path(__file__).parents[3]
 """Its `node_modules` has real packages."""

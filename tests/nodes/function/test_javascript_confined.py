@@ -13,7 +13,7 @@ from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.testing import run_node
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 
 async def confined(func, msgs, *modules, policy=None, advance_s=0, **fields):

@@ -134,6 +134,7 @@ def act(value: dict[str, Any], kind: str, id: str, n: int) -> None:
         value["count"] = n
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", range(4))
 async def test_every_reader_sees_every_change_of_every_writer(seed: int, tmp_path: Path) -> None:
     chance, has_nodejs = random.Random(seed), seed % 2
@@ -233,6 +234,7 @@ all.readings.shift();
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("modules", [(), ("fs",)])
 async def test_only_what_a_message_touches_crosses(
     modules: tuple[str, ...], crossed: list[int]
@@ -261,6 +263,7 @@ async def test_only_what_a_message_touches_crosses(
         assert flow.context.get("all.count") == 8
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("fault", "modules", "reason"),
     [
@@ -309,6 +312,7 @@ async def test_python_keeps_its_own_types_in_what_javascript_does_not_change() -
         assert ({key: stored[key] for key in own}, stored["devices"]["d1"]["n"]) == (own, 1)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("modules", [(), ("fs",)])
 @pytest.mark.parametrize(
     ("add", "path"),
@@ -359,6 +363,7 @@ async def test_a_large_value_outlasts_the_memory_error_of_other_code() -> None:
         assert await flow.ask("reads") == 9e6
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("modules", [(), ("fs",)])
 @pytest.mark.parametrize("scope", ["flow", "context"])
 async def test_maps_and_methods_outlast_deploys_and_writes_to_a_path(
@@ -383,6 +388,7 @@ async def test_maps_and_methods_outlast_deploys_and_writes_to_a_path(
     assert flow.run.id not in _SHARED
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("modules", [(), ("fs",)])
 async def test_python_pays_only_for_the_entries_that_it_looks_up(
     modules: tuple[str, ...], crossed: list[int]
@@ -436,6 +442,7 @@ async def test_jsonata_selects_from_a_context_value_as_from_a_variable() -> None
             assert results[0] == results[1] == results[2], form
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("modules", [(), ("os",)])
 async def test_a_change_through_another_key_or_a_closure_is_seen(modules: tuple[str, ...]) -> None:
     steps = [  # code, and what other nodes then read in Node-RED

@@ -52,6 +52,7 @@ async def play(
         await run.stop()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("confined", [False, True])
 @pytest.mark.asyncio
 async def test_results_are_those_of_nodejs(confined):
@@ -63,6 +64,7 @@ async def test_results_are_those_of_nodejs(confined):
     } == {}
 
 
+@pytest.mark.integration
 @pytest.mark.asyncio
 async def test_every_function_of_nodejs_is_there_or_says_how_to_get_it():
     modules = ("crypto", "path", "os", "querystring", "zlib", "fs", "url")
@@ -101,6 +103,7 @@ async def test_files_stay_out_of_reach_where_they_are_forbidden():
     assert await play(func, "os", files=False) == "Error: 'fs'"
 
 
+@pytest.mark.integration
 @pytest.mark.asyncio
 async def test_under_a_sandbox_slow_cryptography_is_ended_with_its_process():
     libs = [{"var": "crypto", "module": "crypto"}]
@@ -121,6 +124,7 @@ async def test_under_a_sandbox_slow_cryptography_is_ended_with_its_process():
     assert ["its sandbox was terminated" in error for error in errors] == [True]
 
 
+@pytest.mark.integration
 @pytest.mark.asyncio
 async def test_an_older_nodejs_is_used_only_for_code_without_restrictions(tmp_path):
     program = tmp_path / "node"
@@ -136,6 +140,7 @@ async def test_an_older_nodejs_is_used_only_for_code_without_restrictions(tmp_pa
         FunctionCompanions(str(program), may_use_network=False).check(restricted=False)
 
 
+@pytest.mark.integration
 def test_relative_paths_start_at_the_folder_of_the_flow(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv("VGD_NODE", MISSING)
     monkeypatch.chdir(tmp_path)
@@ -153,6 +158,7 @@ def test_relative_paths_start_at_the_folder_of_the_flow(tmp_path, monkeypatch, c
     assert payload == ["text", str(tmp_path / "sub" / "a.txt")]
 
 
+@pytest.mark.integration
 def test_cases_recorded_from_node_red_pass_without_nodejs(monkeypatch):
     monkeypatch.setenv("VGD_NODE", MISSING)
     cases = [

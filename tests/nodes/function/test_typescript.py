@@ -23,6 +23,7 @@ def typescript(func, **fields):
     return Function(language="typescript", func=func, **fields)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("libs", [[], IN_NODEJS])
 async def test_types_are_removed_and_enums_work(libs):
     code = f"""{TYPES}const first = <T,>(items: T[]): T => items[0]!;
@@ -32,6 +33,7 @@ return {{ payload: Level[reading.celsius > 30 ? Level.High : Level.Low] }} satis
     assert ([msg["payload"] for msg in outcome.outputs[0]], outcome.errors) == (["High"], [])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("libs", [[], IN_NODEJS])
 @pytest.mark.parametrize(
     ("line", "error"),

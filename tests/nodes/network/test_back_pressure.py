@@ -47,6 +47,7 @@ def held(flow: Any) -> int:
     return int(max(account.queued, account.in_flight))
 
 
+@pytest.mark.needs("mosquitto")
 async def test_a_broker_waits(open_flow: OpenFlow, tmp_path: Path) -> None:
     port = free_port()
     brokers = [
@@ -68,6 +69,7 @@ async def test_a_broker_waits(open_flow: OpenFlow, tmp_path: Path) -> None:
     assert max(seen) <= LIMIT + 1
 
 
+@pytest.mark.integration
 async def test_a_command_waits(open_flow: OpenFlow) -> None:
     source = {"id": "run", "type": "exec", "command": "seq 1 200000", "useSpawn": "true"}
     async with open_flow(*small_flow({**source, "wires": [["slow"], [], []]})) as flow:

@@ -85,6 +85,7 @@ def mqtt(port):
     )
 
 
+@pytest.mark.needs("mosquitto")
 async def test_mqtt_in_follows_its_broker(open_flow, tmp_path):
     port = free_port()
     async with open_flow(*mqtt(port)) as flow:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from pathlib import Path
 from typing import Any
 
+import programs
 import pytest
 from ports import closed_port, free_port
 
@@ -38,10 +38,10 @@ CODE = """
 @asynccontextmanager
 async def redis_server(folder: Path) -> AsyncIterator[int]:
     """Run a server that keeps nothing; yield its port."""
-    found, port = shutil.which("redis-server"), free_port()
-    assert found, "no redis-server; expected Debian's package. Run tests/tools/need_tools.sh"
+    programs.require("redis")
+    port = free_port()
     process = await asyncio.create_subprocess_exec(
-        found, "--port", str(port), "--bind", "127.0.0.1", "--save", "",
+        "redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "",
         cwd=folder, stdout=asyncio.subprocess.PIPE,
     )  # fmt: skip
     assert process.stdout is not None
@@ -54,6 +54,7 @@ async def redis_server(folder: Path) -> AsyncIterator[int]:
         await process.communicate()
 
 
+@pytest.mark.integration
 @pytest.mark.asyncio
 async def test_the_client_of_redis_works(open_flow: OpenFlow, tmp_path: Path) -> None:
     function = {

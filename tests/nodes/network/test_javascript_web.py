@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 from ports import closed_port
 
+pytestmark = pytest.mark.integration
+
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 ROOT = Path(__file__).parents[3]
 """Its `node_modules` has the packages."""

@@ -17,7 +17,7 @@ OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 CONNECTED = "node-red:common.status.connected"
 DISCONNECTED = "node-red:common.status.disconnected"
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.needs("mosquitto"), pytest.mark.asyncio]
 
 
 def flow_entries(port: int, **broker: Any) -> list[dict[str, Any]]:

@@ -17,7 +17,7 @@ OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 
 CONNECTED = "node-red:common.status.connected"
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.needs("mosquitto"), pytest.mark.asyncio]
 
 
 def entries(at: int, topic: str = "t/#", **broker: Any) -> list[dict[str, Any]]:

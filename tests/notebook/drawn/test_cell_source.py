@@ -200,6 +200,7 @@ def test_a_flow_that_is_shown_by_a_call_gets_a_variable():
     assert differences(run(new)["drawn"], drawn) == []
 
 
+@pytest.mark.starts("sh")
 def test_configs_functions_and_the_lines_of_ipython_are_understood():
     source = (
         "%cd -q .\nfiles = !ls\n"

@@ -19,7 +19,7 @@ from vgd_kernel.model.security.confinement import CodeError, Policy, SandboxErro
 from vgd_kernel.model.telemetry.events import LogRecord, StatusChanged
 from vgd_kernel.services.confinement.service import ForkedSandboxes
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 VARIABLES = {"TOKEN": "hidden", "PLANT": "7"}
 SANDBOX = {"id": "box", "type": "sandbox"}

@@ -119,6 +119,7 @@ async def test_only_the_output_folder_is_written(home, node):
     assert "secret" in (home / "private.csv").read_text()
 
 
+@pytest.mark.integration
 async def test_a_query_reads_and_writes_only_what_is_granted(home, monkeypatch):
     monkeypatch.setitem(runtime_services(), Planner, LazyPlanner(TableSettings(table_lazy_rows=1)))
     read = {"type": "read table", "wires": [["sort"]]}
@@ -178,6 +179,7 @@ async def test_a_database_elsewhere_is_refused_before_the_start(home, type, poli
         assert [p.node for p in flow.run.problems if is_refusal(str(p))] == ["n"]
 
 
+@pytest.mark.integration
 async def test_sql_reads_granted_files_and_no_others(home):
     with closing(sqlite3.connect(home / "sales/shop.db")) as database:
         database.executescript("CREATE TABLE t (n); INSERT INTO t VALUES (5)")
@@ -199,6 +201,7 @@ EVALUATE = {
 }
 
 
+@pytest.mark.integration
 async def test_python_reads_imports_and_writes_where_the_folder_is_granted(home):
     (home / "sales/rules").mkdir()
     (home / "sales/rules/tax.py").write_text("RATE = 19")
@@ -222,12 +225,14 @@ async def test_python_reads_imports_and_writes_where_the_folder_is_granted(home)
     )
 
 
+@pytest.mark.integration
 async def test_python_is_told_that_the_sandbox_hides_the_folder(home):
     async with running(home, EVALUATE, policy=Policy(confined=True)) as flow:
         for code in ("open('sales.csv')", "__import__('helper')"):
             assert is_refusal(await flow.send(do=code)), code
 
 
+@pytest.mark.integration
 async def test_a_notebook_that_the_flow_starts_has_the_same_paths_and_nothing_else(home, web):
     code = f"""import socket, subprocess, vgd_kernel
 def outcome(code):
@@ -345,6 +350,7 @@ async def reached_by(home, web, type):
     return reached + [port for port in web.visits if port != web.port]
 
 
+@pytest.mark.integration
 async def test_no_builtin_type_reaches_what_it_did_not_declare(home, web, monkeypatch):
     def no_download(*_):
         raise FlowError("The test has no model.")

@@ -155,6 +155,7 @@ def counts(line):
     return json.loads(line)["msg"]["payload"]
 
 
+@pytest.mark.integration
 def test_after_kill_9_counts_go_on_where_they_were_written_last(tmp_path):
     (tmp_path / "flow.json").write_text(json.dumps(FLOW_FILE))
     with running(tmp_path) as first:  # 1. counts until that was written, is killed
@@ -200,6 +201,7 @@ def held_by(path, node, count):
     return len(kept(path, node, ":held") or ()) == count
 
 
+@pytest.mark.integration
 def test_after_kill_9_half_a_group_and_a_delayed_message_are_still_held(tmp_path):
     (tmp_path / "flow.json").write_text(json.dumps(HOLDING))
     state = tmp_path / "kept.sqlite"

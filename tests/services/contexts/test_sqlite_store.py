@@ -151,6 +151,7 @@ asyncio.run(main(*sys.argv[1:]))
 """
 
 
+@pytest.mark.integration
 async def test_processes_that_write_to_the_same_file_lose_nothing(tmp_path):
     path = tmp_path / "context.sqlite"
     processes = [

@@ -10,7 +10,7 @@ from vgd_kernel.model.errors import NodeMemoryError
 from vgd_kernel.services.heavy.workplace import OwnPlaces
 from vgd_kernel.testing import FakeContext
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 
 @pytest.mark.parametrize("run_in", ["thread", "process"])

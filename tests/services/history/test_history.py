@@ -420,6 +420,7 @@ async def test_a_damaged_value_or_a_link_is_refused(run, tmp_path):
         StoredRun.open(folder)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("formula", ["missing * 2", "item * 2"])
 async def test_a_query_is_stored_as_first_rows_and_retried_from_its_files(
     run, monkeypatch, formula

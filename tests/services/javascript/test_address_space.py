@@ -30,6 +30,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no such limits")
 def test_function_nodes_say_why_they_cannot_run_and_the_rest_runs():
     done = subprocess.run(

@@ -248,6 +248,7 @@ def test_an_interrupt_ends_the_call_and_not_the_isolate(monkeypatch: pytest.Monk
         assert isolate.evaluate("1 + 1") == 2
 
 
+@pytest.mark.integration
 def test_recursion_is_an_error_on_the_small_thread_stacks_of_macos() -> None:
     code = (
         "from vgd_kernel.services.javascript.posted import PostedV8; v8 = PostedV8(2**26);"

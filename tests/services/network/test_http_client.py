@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 FIRST = """
 import asyncio, sys, threading
 from vgd_kernel.model.net.http import HttpCall
@@ -42,6 +44,7 @@ asyncio.run(ask())
 """
 
 
+@pytest.mark.integration
 def test_the_first_session_loads_the_library_once_and_the_loop_goes_on_meanwhile():
     done = subprocess.run([sys.executable, "-c", FIRST], capture_output=True, text=True)
     assert done.stdout.splitlines() == ["1", "False", "204", "import aiohttp"], done.stderr

@@ -180,6 +180,7 @@ def test_a_role_logs_in_again_when_its_token_has_expired(vault):
         assert values(secrets, "${vault:kv/mail}") == ["of-version-1"]
 
 
+@pytest.mark.needs("openssl")
 def test_a_redirect_is_followed_once_to_the_same_path_and_never_from_https_to_http(vault, tmp_path):
     certificate, key = tmp_path / "vault.pem", tmp_path / "vault.key"
     request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=vault"

@@ -1,6 +1,5 @@
 """Certificates as other programs and older versions see them."""
 
-import shutil
 import subprocess
 
 import pytest
@@ -29,7 +28,7 @@ def test_a_certificate_with_the_long_oid_is_read_and_due_for_one_with_the_short(
     assert curve_key_of(worker.certificate) == worker.curve.public
 
 
-@pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="needs etcd")
+@pytest.mark.needs("etcd")
 def test_go_programs_accept_certificates_at_both_ends(authority, tmp_path):
     server = authority.issue("db", "server", tmp_path / "db", hosts=["127.0.0.1"]).folder
     client = authority.issue("ada", "client", tmp_path / "ada").folder

@@ -181,6 +181,7 @@ def test_a_deployment_of_an_older_version_goes_on_where_it_was(tmp_path):
     store.close()
 
 
+@pytest.mark.integration
 def test_what_was_committed_survives_kill_9(tmp_path):
     script = textwrap.dedent("""
         import os, signal, sys

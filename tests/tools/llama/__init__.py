@@ -2,8 +2,7 @@
 
     flow.add("chat model", provider="llamacpp", url=llama_url(), temperature=0, max_tokens=20)
 
-The program comes from PATH, or else from conda-forge if micromamba is there; the model comes from
-Hugging Face. Both are kept in the user's cache folder, once for a machine.
+The program comes from `programs`. The model comes from Hugging Face, and is cached.
 """
 
 from __future__ import annotations
@@ -19,6 +18,7 @@ from functools import cache
 from pathlib import Path
 
 import httpx
+import programs
 import pytest
 from ports import free_port
 from waiting import wait_until
@@ -83,13 +83,12 @@ def _files_or_skip():
 
 @cache
 def _files():
-    """Return the program and the model, or why they cannot be had."""
+    """Return the program and the model, or why the model is not available."""
+    programs.require("llama.cpp")
+    program = Path(shutil.which("llama-server"))
     CACHE.mkdir(parents=True, exist_ok=True)
     with (CACHE / "llama.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # test runs side by side
-        program = _program()
-        if program is None:
-            return "llama-server is not on PATH, and micromamba is missing or cannot install it"
         model = CACHE / "SmolLM2-360M-Instruct-Q8_0.gguf"
         if not model.exists():
             from huggingface_hub import snapshot_download
@@ -100,17 +99,6 @@ def _files():
                 return f"{MODEL} cannot be downloaded: {type(error).__name__}"
             _quantize(Path(folder), program.resolve().with_name("llama-quantize"), model)
         return program, model
-
-
-def _program():
-    if on_path := shutil.which("llama-server"):
-        return Path(on_path)
-    prefix = CACHE / "llama.cpp"
-    program = prefix / "bin" / "llama-server"
-    if not program.exists() and shutil.which("micromamba"):
-        install = ["create", "-y", "-q", "-p", prefix, "--override-channels", "-c", "conda-forge"]
-        subprocess.run(["micromamba", *install, "llama.cpp"], check=False)
-    return program if program.exists() else None
 
 
 def _quantize(folder, quantizer, model):

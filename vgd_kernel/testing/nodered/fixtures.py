@@ -7,10 +7,12 @@ import contextlib
 import re
 import shutil
 from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
+from ipaddress import ip_address
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from vgd_kernel.system.process import DEVNULL, Process, run, start
+from vgd_kernel.system.process import DEVNULL, Process, start
 from vgd_kernel.testing.nodered.actions import end_connections
 from vgd_kernel.testing.nodered.ports import closed_port, free_port
 
@@ -116,7 +118,9 @@ class Broker:
         Raises:
             FileNotFoundError: mosquitto is not installed.
         """
-        program = shutil.which("mosquitto", path="/usr/sbin:/usr/local/sbin:/usr/bin:/bin")
+        program = shutil.which("mosquitto") or shutil.which(
+            "mosquitto", path="/usr/sbin:/usr/local/sbin"
+        )
         if program is None:
             raise FileNotFoundError(
                 "mosquitto was not found, but the MQTT cases require it. Install the mosquitto "
@@ -149,12 +153,25 @@ async def _accepts(port: int) -> bool:
 
 async def make_certificate(folder: Path) -> None:
     """Write ``cert.pem`` and ``key.pem`` for localhost, signed by themselves."""
-    command = (
-        "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-        "-keyout", str(folder / "key.pem"), "-out", str(folder / "cert.pem"), "-days", "30",
-        "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1",
-    )  # fmt: skip
-    if (await asyncio.to_thread(run, command)).returncode:
-        raise RuntimeError(
-            "openssl did not create a certificate. Version 1.1.1 or newer is required"
-        )
+    from cryptography import x509
+    from cryptography.hazmat.primitives import hashes, serialization
+
+    from vgd_kernel.services.security.certificates import key_to_pem, new_key
+
+    key, now = new_key(), datetime.now(UTC)
+    name = x509.Name.from_rfc4514_string("CN=localhost")
+    hosts = [x509.DNSName("localhost"), x509.IPAddress(ip_address("127.0.0.1"))]
+    certificate = (
+        x509.CertificateBuilder()
+        .subject_name(name)
+        .issuer_name(name)
+        .public_key(key.public_key())
+        .serial_number(x509.random_serial_number())
+        .not_valid_before(now - timedelta(days=1))
+        .not_valid_after(now + timedelta(days=30))
+        .add_extension(x509.SubjectAlternativeName(hosts), critical=False)
+        .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
+        .sign(key, hashes.SHA256())
+    )
+    (folder / "key.pem").write_bytes(key_to_pem(key))
+    (folder / "cert.pem").write_bytes(certificate.public_bytes(serialization.Encoding.PEM))

@@ -50,7 +50,7 @@ def _broker() -> Iterator[int]:
         "max_inflight_messages 0\npersistence false\nlog_type error\nuser root\n",
         "utf-8",
     )
-    program = shutil.which("mosquitto") or "/usr/sbin/mosquitto"
+    program = "mosquitto"
     broker = subprocess.Popen([program, "-c", str(config)], stderr=subprocess.DEVNULL)
     try:
         time.sleep(PAUSE_S)

@@ -190,6 +190,7 @@ def test_a_package_adds_a_protocol_and_gets_all_the_rest(tmp_path, monkeypatch):
     assert "expected one of a2a, http, mcp, mqtt, pigeon" in error["message"]
 
 
+@pytest.mark.needs("mosquitto")
 @pytest.mark.asyncio
 async def test_mqtt_publishes_asks_and_notices_a_broker_that_is_away(tmp_path):
     port = free_port()

@@ -40,6 +40,7 @@ def moody(tmp_path):
     return {"command": command, "folder": str(tmp_path)}
 
 
+@pytest.mark.integration
 def test_a_command_gets_its_words_key_and_trace_and_ends_with_the_flow(moody):
     with using(**moody, login="key", header="KEY", secret="k").run() as run:
         about = result_of(run, {}, tool="about", traceparent=PARENT)["payload"]
@@ -48,6 +49,7 @@ def test_a_command_gets_its_words_key_and_trace_and_ends_with_the_flow(moody):
     wait_until(lambda: not psutil.pid_exists(about["pid"]))
 
 
+@pytest.mark.integration
 def test_whatever_a_server_does_wrong_is_said_kept_and_survived(moody):
     expected = {
         "die": ("ECONNRESET", "exited with code 1, after: Welcome! | out of memory"),
@@ -68,12 +70,14 @@ def test_whatever_a_server_does_wrong_is_said_kept_and_survived(moody):
         assert len(run.dead_letters()) == len(expected)
 
 
+@pytest.mark.integration
 def test_a_tool_that_only_reads_is_called_again_when_its_server_died(moody):
     with using(**moody).run() as run:
         result = result_of(run, {}, tool="die_once")
     assert (result["payload"], len(result["call"]["attempts"])) == ("done", 2)
 
 
+@pytest.mark.integration
 def test_a_silent_tool_and_a_missing_program_are_errors(moody):
     with using(**moody, timeout=0.3, attempts=100, trips_after=0).run() as run:
         assert "No response within 0.3 s" in error_of(run, {}, tool="silent")["message"]
@@ -81,6 +85,7 @@ def test_a_silent_tool_and_a_missing_program_are_errors(moody):
         assert error_of(run, {}, tool="any")["code"] == "ENOENT"
 
 
+@pytest.mark.integration
 def test_a_list_of_tools_that_changes_is_noticed_without_a_call(moody):
     flow = using(**moody)
     flow.add("mcp tool", id="double", server="config", tool="double")
@@ -221,6 +226,7 @@ def test_an_agent_gets_the_tools_of_a_server_or_one_with_fixed_arguments(shop, b
     assert msg["tools"][0]["result"] == {"result": answer}
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not (EVERYTHING.exists() and shutil.which("node")), reason="needs npm install")
 def test_the_reference_server_of_the_typescript_sdk():
     flow = using(command=f"node '{EVERYTHING}' stdio")

@@ -188,6 +188,7 @@ def answer_one(run, answer):
     assert run.wait(60)
 
 
+@pytest.mark.integration
 def test_a_thread_of_the_last_release_resumes_in_edited_code(tmp_path):
     script = f"""
 from vgd_kernel import Flow, __file__ as file

@@ -19,6 +19,8 @@ from vgd_kernel.features.ai.nodes.chat_model import ChatModel
 from vgd_kernel.model import installed
 from vgd_kernel.model.security.confinement import Policy
 
+pytestmark = pytest.mark.integration
+
 MODELS = {
     "compatible": {},
     "ollama": {},

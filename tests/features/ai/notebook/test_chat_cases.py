@@ -71,6 +71,7 @@ def test_an_agent_that_asked_for_approval_can_only_be_replayed(flow, agent, serv
     assert failures(flow) == []
 
 
+@pytest.mark.integration
 def test_a_chat_over_documents_cites_them_and_notices_other_passages(flow, model, server):
     Path("house.md").write_text("# Canteen\nLunch is at noon.\n# Parking\nCars go to level 2.")
     load = flow.add("load", path="house.md")

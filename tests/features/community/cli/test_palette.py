@@ -9,6 +9,8 @@ from npm_registry import NpmRegistry, pretended_runtime
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.community.installed import own_palette
 
+pytestmark = pytest.mark.integration
+
 
 class Terminal(io.StringIO):
     def isatty(self):

@@ -8,6 +8,8 @@ from vgd_kernel.features.community.palette.installer import Installer
 from vgd_kernel.features.community.palette.npm import explain
 from vgd_kernel.features.community.settings import PaletteSettings
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def installer(tmp_path, npm):

@@ -6,6 +6,7 @@ from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.lookup import NO_SEARCH, Lookup
 
 
+@pytest.mark.integration
 def test_a_search_has_weekly_use_and_leaves_out_what_is_not_allowed(npm):
     answer = Lookup(npm, ["node-red-f*"]).search("red-")
     assert [(each["name"], each["weekly"]) for each in answer["packages"]] == [
@@ -14,6 +15,7 @@ def test_a_search_has_weekly_use_and_leaves_out_what_is_not_allowed(npm):
     assert answer["note"] == ""
 
 
+@pytest.mark.integration
 def test_details_say_version_licence_use_and_needs_or_the_problem(npm):
     shout, library = Lookup(npm, ["*"]).details(["@plant/shout@>=1", "library"])["packages"]
     assert (shout["version"], shout["licence"], shout["weekly"]) == ("2.0.0", "MIT", 1234)
@@ -22,6 +24,7 @@ def test_details_say_version_licence_use_and_needs_or_the_problem(npm):
     assert (library["problem"], library["description"][:13]) == ("", "A library for")
 
 
+@pytest.mark.integration
 def test_without_a_search_well_known_packages_and_exact_names_are_found(npm, registry, monkeypatch):
     monkeypatch.setattr(registry, "has_search", False)
     lookup = Lookup(npm, ["*"])

@@ -23,6 +23,7 @@ def editors_only(monkeypatch):
     monkeypatch.setenv("VGD_DEFAULT_ROLES", "editor")
 
 
+@pytest.mark.integration
 async def test_the_audit_log_names_what_was_asked_for_and_what_was_installed(
     registry, call, jp_serverapp
 ):

@@ -28,6 +28,7 @@ def machine(tmp_path, monkeypatch):
 ANALYZE = shutil.which("systemd-analyze")
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not ANALYZE, reason="needs systemd-analyze")
 @pytest.mark.parametrize("scope", ["--system", "--user"])
 def test_systemd_finds_nothing_wrong_with_the_unit(tmp_path, scope):
@@ -38,6 +39,7 @@ def test_systemd_finds_nothing_wrong_with_the_unit(tmp_path, scope):
     assert not (tmp_path / "calls").exists()
 
 
+@pytest.mark.integration
 def test_a_service_of_the_user_is_started_for_every_boot_and_removed_again(tmp_path):
     unit = tmp_path / "config/systemd/user/vgd-worker-edge-1.service"
     assert main(["worker", "install", "--user", "--scheduler", *WORKER]) == 0
@@ -66,6 +68,7 @@ def test_printing_changes_nothing_and_shows_no_secret(tmp_path, monkeypatch, cap
     assert sorted(path.name for path in tmp_path.iterdir()) == ["loginctl", "systemctl"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("words", "text"),
     [
@@ -80,6 +83,7 @@ def test_what_is_wrong_is_refused_before_anything_is_written(tmp_path, capsys, w
     assert not (tmp_path / "config").exists()
 
 
+@pytest.mark.integration
 def test_without_systemd_nothing_is_written(tmp_path, capsys):
     (tmp_path / "systemctl").unlink()
     assert main(["worker", "install", "--user", "--scheduler", *WORKER]) == 2

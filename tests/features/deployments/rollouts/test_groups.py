@@ -15,7 +15,7 @@ from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 METERS = {"labels": {"role": "meter"}, "each": True}
 CENTRAL = {"placement": {"each": False, "labels": {"role": "hub"}}}

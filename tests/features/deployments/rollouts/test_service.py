@@ -21,7 +21,7 @@ from vgd_kernel.features.monitoring.collector import ClusterSamples
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.telemetry.snapshot import Sample
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 HOUR_S = 3600
 """A rollout of this length ends only by evidence or by a person."""

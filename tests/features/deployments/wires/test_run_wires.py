@@ -159,6 +159,7 @@ async def test_a_tcp_connection_is_answered_from_another_worker(cluster):
     writer.close()
 
 
+@pytest.mark.needs("mosquitto")
 async def test_a_message_that_its_broker_has_forgotten_comes_from_the_log(exchanges, tmp_path):
     """1. a message is held behind a wire; 2. both workers end; 3. it comes to the next ones."""
     port = free_port()

@@ -11,6 +11,8 @@ from model_server import Call, ModelServer
 from vgd_kernel import VectorStore
 from vgd_kernel.model.errors import CallError
 
+pytestmark = pytest.mark.integration
+
 QUESTION = "How often does the pump need maintenance?"
 CASES = [
     {"question": QUESTION, "source": "pump.pdf, page 2", "answer": "2000 hours"},

@@ -13,6 +13,8 @@ from vgd_kernel import VectorStore
 from vgd_kernel.features.ai.nodes import _chat_store
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.integration
+
 FACTS = {
     "Heron pump": ("It is for salt water.", "It weighs 14 kg.", "The price is 900 euros."),
     "Finch fan": ("It is for cooling offices.", "It weighs 2 kg.", "The price is 40 euros."),

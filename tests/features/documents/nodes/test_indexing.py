@@ -258,6 +258,7 @@ async def test_a_form_offers_the_collections_of_its_file(tmp_path):
     assert await node.choices("collection", runtime_services().__getitem__) == ["a", "b"]
 
 
+@pytest.mark.integration
 def test_the_whole_path_needs_no_langchain(folder):
     code = """
 import sys

@@ -16,6 +16,8 @@ from vgd_kernel.features.documents.vectors.encoders import CrossEncoder, LocalEm
 from vgd_kernel.features.documents.vectors.model_files import model_files
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.integration
+
 TEXTS = ["Pumps are serviced every 2000 hours.", "The canteen opens at noon."]
 
 

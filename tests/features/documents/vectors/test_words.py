@@ -59,6 +59,7 @@ def test_words_are_found_in_any_script_and_english_vectors_do_not_bury_them():
         assert best(store, "hybrid") == QUESTIONS
 
 
+@pytest.mark.integration
 def test_a_store_of_release_0_2_is_migrated_and_other_writers_keep_working(tmp_path):
     file, env = tmp_path / "v.db", {**os.environ, "PYTHONPATH": unpack("0.2.0", tmp_path)}
 

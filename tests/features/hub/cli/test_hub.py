@@ -48,6 +48,7 @@ def test_a_new_hub_is_private_confines_code_and_names_neither_its_path_nor_peopl
     assert not any("users" in role for role in configuration(hub).JupyterHub.load_roles)
 
 
+@pytest.mark.starts("sh")
 def test_a_terminal_finds_vgd_after_its_profile_has_reset_the_path(hub):
     (hub / ".bash_profile").write_text("PATH=/usr/bin:/bin\n")
     variables = {**configuration(hub).Spawner.environment, "HOME": str(hub)}

@@ -53,6 +53,7 @@ async def test_a_deployment_gets_no_more_copies_and_is_stopped_over_its_memory(c
     assert "of memory, and its limit is 1 MB" in pump["reason"]
 
 
+@pytest.mark.integration
 async def test_runs_wait_fail_over_their_memory_and_do_not_start_on_a_full_disk(
     call, limit, echo, jp_root_dir
 ):

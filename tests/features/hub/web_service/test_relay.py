@@ -169,6 +169,7 @@ class Listener:
     connecting = failed = lambda *_: None
 
 
+@pytest.mark.needs("mosquitto")
 async def test_a_space_keeps_its_session_at_the_broker_and_cannot_publish(service, tmp_path):
     port = free_port()
     address = f"mqtt://jobs:marker-broker-password@127.0.0.1:{port}"

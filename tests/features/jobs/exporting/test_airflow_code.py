@@ -38,6 +38,7 @@ def test_names_stay_text_and_each_task_gets_its_own(tmp_path: Path) -> None:
     assert "this" not in {node.name for node in ast.walk(tree) if isinstance(node, ast.alias)}
 
 
+@pytest.mark.starts("python")
 def test_the_code_imports_what_it_uses_and_no_more(tmp_path: Path) -> None:
     flow = sample_flow(tmp_path)
     once = {"kind": "once", "at": "2040-01-01T00:00Z"}

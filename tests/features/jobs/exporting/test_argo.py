@@ -58,6 +58,7 @@ def play(spec: dict, folder: Path, **submitted: str) -> dict:
     return results
 
 
+@pytest.mark.integration
 def test_the_script_hands_values_and_results_on_as_they_are(tmp_path: Path) -> None:
     (template,) = yaml.safe_load_all(sample_flow(tmp_path).to_argo())
 

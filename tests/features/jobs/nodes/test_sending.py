@@ -309,6 +309,7 @@ async def test_a_job_notifies_the_same_services_and_stores_no_token(web, tmp_pat
     assert not await courier.deliver(Notification(stored.to, "Job failed", "No rows", "", {}))
 
 
+@pytest.mark.integration
 async def test_without_a_host_the_server_sends_the_email(running, mailbox, tmp_path, monkeypatch):
     monkeypatch.setenv("VGD_MAIL_SERVER", mailbox.url)
     mailbox.replies["bo@plant.example"] = ["550 No such user"]

@@ -70,6 +70,7 @@ def team(call, keeper, jp_fetch, jp_serverapp, jp_root_dir, jp_asyncio_loop):
     return team
 
 
+@pytest.mark.integration
 async def test_an_editors_save_runs_only_after_approval(team):
     await team.save("olga", "sub/a.flow.json", saying("first"))
     id = await team.add("sub/a.flow.json")
@@ -97,6 +98,7 @@ async def test_an_editors_save_runs_only_after_approval(team):
     assert (await team.run(id))["results"] == {"shown": "again"}
 
 
+@pytest.mark.integration
 async def test_the_approved_notebook_runs_in_its_folder_and_may_write_code_there(team, jp_root_dir):
     code = "import helper, vgd_kernel\nvgd_kernel.result('n', helper.N)\n"
     code += "open('made.flow.json', 'w').write('[]')"

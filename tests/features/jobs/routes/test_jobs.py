@@ -66,6 +66,7 @@ async def test_what_a_file_can_be_given_is_told_before_there_is_a_job(call, repo
     await call("GET", "/jobs/form", query={"target": "none.ipynb"}, expect=400)
 
 
+@pytest.mark.integration
 async def test_a_message_starts_the_jobs_that_wait_for_its_topic(call, report):
     trigger = {"kind": "topic", "topic": "plant/+/done", "parameter": "n"}
     fields = {"target": report, "trigger": trigger}
@@ -107,6 +108,7 @@ async def test_a_calendar_is_told_what_comes(call, report):
     assert (await call("GET", "/runs/coming", query=span))["coming"] == []
 
 
+@pytest.mark.integration
 async def test_a_past_range_is_previewed_queued_and_cancelled(call, report):
     fields = {"target": report, "trigger": {**NIGHTLY, "parameter": "n"}}
     id = (await call("POST", "/jobs", body=fields, expect=201))["id"]

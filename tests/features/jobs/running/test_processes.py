@@ -8,7 +8,7 @@ import pytest
 from vgd_kernel.features.jobs.running import process as processes
 from vgd_kernel.features.jobs.running.process import RunProcessPool
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.starts("python"), pytest.mark.asyncio]
 
 COMMAND = (sys.executable, "-S", "-c", "import sys; sys.stdin.readline()")
 

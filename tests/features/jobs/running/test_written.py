@@ -4,7 +4,11 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from vgd_kernel.features.jobs.running.written import KERNEL_START, WRITTEN, written_in
+
+pytestmark = pytest.mark.starts("python")
 
 WORK = """
 import os, pathlib

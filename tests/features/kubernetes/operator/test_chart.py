@@ -8,7 +8,7 @@ import chart_values
 import jsonschema
 import pytest
 import yaml
-from kube.control_plane import CHART, ROOT, program
+from kube.control_plane import CHART, ROOT
 
 from vgd_kernel.features.hub.web_service.chart_values import hub_values
 from vgd_kernel.features.hub.web_service.space_pods import (
@@ -26,11 +26,11 @@ from vgd_kernel.model.checks.validation import check
 from vgd_kernel.model.rights import ROLES
 from vgd_kernel.settings import PROCESS_VARIABLES, Settings, read_settings
 
-needs_helm = pytest.mark.skipif(program("helm") is None, reason="helm is not installed")
+needs_helm = pytest.mark.needs("helm")
 
 
 def helm_template(*values):
-    command = [program("helm"), "template", "vgd", str(CHART), "--namespace=jhub"]
+    command = ["helm", "template", "vgd", str(CHART), "--namespace=jhub"]
     options = [f"--set={value}" for value in values]
     return subprocess.run([*command, *options], capture_output=True, text=True, check=False)
 

@@ -17,7 +17,7 @@ from vgd_kernel.features.kubernetes.operator import fetching
 from vgd_kernel.features.kubernetes.operator.fetching import Fetcher
 from vgd_kernel.features.kubernetes.operator.spec import GitFile, ResourceError
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
 FLOW = b'[{"id": "a", "type": "debug"}]'
 VARIABLES = {"PATH": os.environ["PATH"], "GIT_CONFIG_NOSYSTEM": "1"}

@@ -36,6 +36,7 @@ def step(name, folder, data=b""):
     return subprocess.run(command, input=data, capture_output=True)
 
 
+@pytest.mark.integration
 def test_an_open_database_arrives_whole_and_nothing_on_the_volume_is_overwritten(tmp_path):
     old, new = tmp_path / "old", tmp_path / "new"
     for folder in (old, new):
@@ -51,6 +52,7 @@ def test_an_open_database_arrives_whole_and_nothing_on_the_volume_is_overwritten
     assert [path.read_text() for path in new.glob(".replaced-*/.state/db")] == ["earlier"]
 
 
+@pytest.mark.integration
 def test_a_volume_that_is_too_small_is_noticed_before_the_copy(tmp_path):
     (tmp_path / "file").write_bytes(b"x" * 1000)
     assert step("measure", tmp_path).stdout == b"1000\n"
@@ -58,6 +60,7 @@ def test_a_volume_that_is_too_small_is_noticed_before_the_copy(tmp_path):
     assert b"kubectl edit pvc" in step("check", tmp_path, b"%d\n" % 2**60).stderr
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("own", ["shop", "shop#1"])
 def test_a_moved_pod_delivers_what_other_replicas_left_in_its_outbox(tmp_path, own):
     old, new, runs = tmp_path / "old", tmp_path / "new", ["shop", "shop#1", "shop#12"]

@@ -119,6 +119,7 @@ async def test_an_outbox_bridges_an_outage_and_points_keep_their_times(plant, in
     assert [value for _, value in rows] == [0, 1, 2]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("version", ["victoria", "2.0"])
 async def test_victoria_metrics_takes_points_also_by_the_api_of_version_2(plant, metrics, version):
     config = {"id": "db", "type": "influxdb", "url": metrics, "influxdbVersion": version}
@@ -183,6 +184,7 @@ async def test_a_full_database_is_told_once_and_holds_nothing_up(
         assert "The database is full. Increase that limit" in recorder.problems()[0]
 
 
+@pytest.mark.long
 async def test_victoria_metrics_has_the_metrics_under_their_own_names(metrics, tmp_path):
     async with recording(tmp_path, influx_url=metrics, influx_version="victoria") as recorder:
         recorder.start()

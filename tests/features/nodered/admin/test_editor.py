@@ -101,6 +101,7 @@ async def test_pages_of_other_origins_get_nothing_without_a_login(serve, setting
     assert (await server.ask("POST", "/vgd-editor/ask/node.send", {}, origin=origin))[0] == 403
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("processes", [1, 2])
 async def test_counters_messages_and_data_come_from_the_process_of_the_node(serve, processes):
     flows = [

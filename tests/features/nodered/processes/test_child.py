@@ -10,6 +10,7 @@ from vgd_kernel.features.nodered.processes import child
 from vgd_kernel.features.nodered.processes.child import Child
 
 
+@pytest.mark.starts("sh")
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows runs all tabs in one process")
 @pytest.mark.asyncio
 async def test_a_process_that_answers_no_heartbeat_is_killed_and_started_again(monkeypatch):

@@ -88,6 +88,7 @@ async def hear(socket, topic):
                 return message["data"]
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows runs all tabs in one process")
 @pytest.mark.asyncio
 async def test_tabs_on_several_processes_behave_as_on_one(tmp_path):

@@ -15,7 +15,7 @@ import pandas as pd
 import pytest
 from model_server import ModelServer
 from patience import PATIENCE_S
-from postgres_server import PASSWORD, postgres, programs
+from postgres_server import PASSWORD, postgres
 
 from vgd_kernel import Flow
 from vgd_kernel.equipment import runtime_services
@@ -31,14 +31,13 @@ from vgd_kernel.services.inspection import choice_questions
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 
 EMBEDDED = ("sqlite", "duckdb")
+SERVER = pytest.param("server", marks=pytest.mark.needs("postgresql"))
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {}) "
 _tables = count()
 
 
 @pytest.fixture(scope="module")
 def url():
-    if programs() is None:
-        pytest.skip("PostgreSQL is not installed")
     with postgres() as url:
         yield url
 
@@ -104,7 +103,7 @@ def stack(tmp_path, monkeypatch):
         yield stack
 
 
-@pytest.fixture(params=[*EMBEDDED, "server"])
+@pytest.fixture(params=[*EMBEDDED, SERVER])
 def desk(request, stack):
     if request.param == "server":
         return Desk(stack, engine="server", credentials={"url": request.getfixturevalue("url")})
@@ -230,11 +229,13 @@ def test_the_statements_for_vec0_run_as_they_are(memory):
     assert [table["name"] for table in memory.shown("tables")["tables"]] == ["embeddings"]
 
 
+@pytest.mark.integration
 def test_sql_asks_models(memory, embedder):
     ask_models(memory)
     assert "No model is selected" in memory.ask("SELECT complete('a')")["error"]["message"]
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="confined workers are forked")
 def test_confined_sql_works_alike_in_a_file_that_is_allowed(memory, embedder):
     sandbox = [("sandbox", {"cpu_s": 60, "time_s": 120, "nodes": "chat model, sql"})]
@@ -246,6 +247,7 @@ def test_confined_sql_works_alike_in_a_file_that_is_allowed(memory, embedder):
     assert memory.ask("ATTACH 'other.db' AS other", **allowed)["error"]["code"] == "sandbox-files"
 
 
+@pytest.mark.needs("postgresql")
 def test_a_confined_flow_reaches_the_server_that_is_allowed(stack, url):
     desk = Desk(stack, engine="server", credentials={"url": url})
     assert desk.rows(beside=[("sandbox", {"network": "127.0.0.1"})]) == []
@@ -287,6 +289,7 @@ def test_a_server_that_is_away_is_named_and_its_circuit_can_be_opened(stack):
         assert call(live)["error"]["code"] == "ECIRCUITOPEN"
 
 
+@pytest.mark.needs("postgresql")
 def test_postgresql_keeps_its_syntax_and_comes_back(stack, url):
     desk = Desk(stack, engine="server", credentials={"url": url})
     live = desk.start(
@@ -415,6 +418,7 @@ def test_typed_results_can_travel_between_workers():
     pd.testing.assert_frame_equal(from_arrow(*parts), frame)
 
 
+@pytest.mark.integration
 def test_tables_pass_into_a_sandbox(memory):
     check_round_trips(memory, file="plant.db", beside=SANDBOX)
 
@@ -473,7 +477,7 @@ def test_many_rows_are_inserted_as_if_one_by_one(desk):
     assert [names[id] for id in (0, 1, 70, 99)] == ["P0%P0%P1%", "P1%", "P20%", "P0%P1%"]
 
 
-@pytest.mark.parametrize("desk", ["duckdb", "server"], indirect=True)
+@pytest.mark.parametrize("desk", ["duckdb", SERVER], indirect=True)
 def test_large_decimals_and_sums_keep_all_digits(desk):
     query = "SELECT 12345678901234567.89 AS d, sum(9007199254740993) AS s, avg(1) / 3 AS q"
     assert desk.rows(query, output="dataframe").to_dict("records") == [
@@ -638,6 +642,7 @@ def test_date_functions_use_the_zone_of_the_table(desk):
     check_local_days(desk)
 
 
+@pytest.mark.integration
 def test_date_functions_use_the_zone_of_the_table_in_a_sandbox_too(memory):
     check_local_days(memory, SANDBOX)
 

@@ -114,7 +114,8 @@ def test_what_cannot_be_shown_is_an_error() -> None:
     assert "expected a chart, a table, a string or a number" in errors[0]
 
 
-@pytest.mark.skipif(not pdf.find_browser(), reason="no Chromium on PATH")
+@pytest.mark.integration
+@pytest.mark.needs("chromium")
 def test_the_pdf_has_the_figures_with_a_map_drawn_without_a_network() -> None:
     plot = {"type": "plot", "kind": "map", "value": "sum"}
     fields = {"title": "Größen", "pdf": True}
@@ -125,6 +126,7 @@ def test_the_pdf_has_the_figures_with_a_map_drawn_without_a_network() -> None:
     assert "1000" in text  # on the map's scale of colours
 
 
+@pytest.mark.integration
 def test_without_a_browser_the_page_is_written_and_the_error_says_what_to_install(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -151,6 +151,7 @@ def random_edit(flow, rng):
     rng.choice(edits)()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(1, 12))]
 )

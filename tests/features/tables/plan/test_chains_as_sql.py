@@ -8,10 +8,13 @@ import random
 import duckdb
 import pandas as pd
 import pyarrow as pa
+import pytest
 from table_chains import query_of, run
 
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.model import installed
+
+pytestmark = pytest.mark.integration
 
 RATES = pd.DataFrame({"city": ["bonn", "oslo", "rome", None], "rate": [2, 3, 4, 5]})
 

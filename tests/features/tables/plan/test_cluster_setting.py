@@ -63,6 +63,7 @@ async def test_a_missing_cluster_is_an_error(tmp_path):
     assert (results, has_looked) == ([], True)
 
 
+@pytest.mark.integration
 async def test_a_job_without_a_cluster_stays_on_its_machine_and_says_so(tmp_path, monkeypatch):
     expected, _, _ = await summed(tmp_path, Policy(confined=True, read=(FOLDER,)))
     monkeypatch.setenv("VGD_SERVER_FOLDER", str(tmp_path))
@@ -71,6 +72,7 @@ async def test_a_job_without_a_cluster_stays_on_its_machine_and_says_so(tmp_path
     assert results == expected != []
 
 
+@pytest.mark.integration
 async def test_a_sandboxed_flow_stays_on_its_machine_and_says_so(tmp_path):
     results, log, has_looked = await summed(tmp_path, Policy(confined=True, read=(FOLDER,)))
     assert "does not run on the cluster. The flow's sandbox" in log

@@ -28,6 +28,8 @@ from vgd_kernel.services.inspection.node_data import DataQuestions
 from vgd_kernel.services.inspection.peeking import peek_questions
 from vgd_kernel.services.pins import read_pin
 
+pytestmark = pytest.mark.integration
+
 ROWS = 30_000
 NUMBERS = np.arange(ROWS)
 SALES = pd.DataFrame({"n": NUMBERS, "shop": NUMBERS % 7, "city": ["Oslo", "Rome", "Bern"] * 10_000})

@@ -29,6 +29,7 @@ def lazily(table, step, *others):
     return lowering.collect(query_of(table, [(step, others)]), run)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "seeds",
     [

@@ -19,6 +19,8 @@ from vgd_kernel.features.tables.plan.sources import plan_source
 from vgd_kernel.features.tables.plan.work import Work
 from vgd_kernel.features.tables.settings import TableSettings
 
+pytestmark = pytest.mark.integration
+
 HEADER = "n,price,city,day,paid,zip"
 LINES = [
     f"{n},{n % 90}.25,New York {n % 9},2024-01-{n % 28 + 1:02},true,{n:05}" for n in range(6000)

@@ -108,7 +108,8 @@ class Healing:
 
     def _repr_html_(self) -> str:
         overview = self._server().healing(flow=self.name)
-        facts = {"mode": overview["mode"], "move": overview["set_aside"].get(self.name, 0)}
+        failed = overview["set_aside"].get(self.name, 0)
+        facts = {"mode": overview["mode"], "failed messages": failed}
         head = card(f"Healing of {self.name}", about=overview["capacity"]["sentence"], facts=facts)
         return f"{head}<ul>{''.join(map(_item, overview['incidents'][:SHOWN]))}</ul>"
 

@@ -1,0 +1,98 @@
+"""Each test is in exactly one tier, and a unit test needs nothing that a machine may lack."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import programs
+import pytest
+
+pytestmark = pytest.mark.starts("python")
+
+TESTS = """
+import contextlib, multiprocessing, os, subprocess, sys
+import pytest
+
+def python():
+    subprocess.run([sys.executable, "-S", "-c", ""], check=True)
+
+def test_plain(): pass
+def test_undeclared(): python()
+def test_missing():
+    with contextlib.suppress(FileNotFoundError):
+        subprocess.run(["/nowhere/nginx"])
+def test_spawned(): multiprocessing.get_context("spawn").Process(target=int).start()
+def test_forked(): os.fork() or os._exit(0)
+def test_skipped(): pytest.skip("needs network namespaces")
+@pytest.mark.starts("python")
+def test_declared(): python()
+@pytest.mark.starts("python")
+def test_another_than_declared(): os.system("true")
+@pytest.mark.starts("nginx")
+def test_declared_but_not_everywhere(): pass
+
+@pytest.mark.integration
+def test_integration(): python()
+@pytest.mark.integration
+def test_expected_skip(): pytest.skip("needs network namespaces")
+@pytest.mark.integration
+def test_unexpected_skip(): pytest.skip("needs etcd")
+@pytest.mark.needs("tinyproxy")
+def test_missing_program(): pass
+
+@pytest.mark.long
+@pytest.mark.integration
+def test_long(): python()
+"""
+ABSENT = "import programs; programs.PACKAGES['tinyproxy'] = programs.Package('absent', 'its-deb')"
+
+UNIT = {
+    "plain": "passed",
+    "undeclared": "failed",
+    "missing": "failed",
+    "spawned": "failed",
+    "forked": "failed",
+    "skipped": "failed" if sys.platform == "linux" else "skipped",
+    "declared": "passed",
+    "another_than_declared": "failed",
+    "declared_but_not_everywhere": "failed",
+}
+INTEGRATION = {
+    "integration": "passed",
+    "expected_skip": "skipped",
+    "unexpected_skip": "failed",
+    "missing_program": "failed",
+}
+
+
+@pytest.mark.parametrize(
+    ("options", "expected", "message"),
+    [
+        (["--tier=unit"], UNIT, "This unit test started python."),
+        (["--tier=integration"], INTEGRATION, "sudo apt-get install its-deb"),
+        (["--tier=long"], {"long": "passed"}, "1 passed"),
+        ([], UNIT | INTEGRATION, "1 deselected"),
+    ],
+    ids=["unit", "integration", "long", "default"],
+)
+def test_a_tier_selects_its_tests_and_enforces_its_rules(options, expected, message, tmp_path):
+    (tmp_path / "test_all.py").write_text(TESTS)
+    (tmp_path / "conftest.py").write_text(ABSENT)
+    tools = str(Path(programs.__file__).parent)
+    variables = {"CI": "1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": tools}
+    command = [sys.executable, "-m", "pytest", "-p", "tiers", "--results=results", *options]
+    run = subprocess.run(
+        command, cwd=tmp_path, env=os.environ | variables, capture_output=True, text=True
+    )
+    rows = map(json.loads, (tmp_path / "results").read_text().splitlines())
+    assert {name.partition("::test_")[2]: outcome for name, outcome, _ in rows} == expected
+    assert message in run.stdout
+
+
+def test_a_user_without_root_is_told_what_to_install(monkeypatch):
+    monkeypatch.setitem(programs.PACKAGES, "absent", programs.Package("absent", "a-deb b-deb"))
+    monkeypatch.setattr(os, "geteuid", lambda: 1000)
+    with pytest.raises(programs.MissingProgramError, match="sudo apt-get install a-deb b-deb"):
+        programs.install("absent")

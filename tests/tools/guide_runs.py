@@ -1,0 +1,117 @@
+"""Runs the notebooks of the guide with papermill, as a schedule does, beside a real server."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from shutil import ignore_patterns
+from typing import Any
+
+from mail_server import mail_server
+from patience import server_variables
+from ports import free_port
+
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
+from vgd_kernel.features.jobs.running import Outcome
+from vgd_kernel.features.jobs.running.runner import Runner
+from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.settings import whole_environment
+
+NOTEBOOKS = Path(__file__).parents[2] / "notebooks"
+PARAMETERS: dict[str, dict[str, Any]] = {
+    "00_first_flow": {},
+    "01_the_canvas": {},
+    "02_nodes_and_messages": {"years": [1952, 2007]},
+    "03_from_node_red": {},
+    "04_data_and_plots": {},
+    "05_on_workers": {"districts": 50},
+    "06_schedules_and_workflows": {},
+    "07_debug_and_test": {"meals": 16},
+    "08_write_a_node": {},
+    "09_run_a_hub": {},
+    "10_ask_documents": {"answered": 3},
+    "11_an_agent_that_asks": {},
+    "12_flows_that_others_call": {},
+    "13_the_mesh": {"invoices": 4},
+    "14_keep_it_healthy": {},
+    "16_train_and_serve_a_model": {},
+    "15_code_sql_and_the_edge": {},
+    "17_work_together": {},
+    "18_for_administrators": {},
+    "19_kubernetes_and_images": {},
+    "20_from_n8n": {},
+    "21_from_airflow": {},
+    "22_from_knime": {},
+    "23_troubleshooting": {},
+    "24_notebook_workflows": {"weeks": 20},
+    "25_query_with_sql": {},
+    "26_run_untrusted_code": {},
+}
+SERVED = (
+    "00_first_flow", "04_data_and_plots", "05_on_workers", "06_schedules_and_workflows",
+    "11_an_agent_that_asks", "13_the_mesh", "14_keep_it_healthy", "17_work_together",
+    "21_from_airflow", "24_notebook_workflows",
+)  # fmt: skip
+"""Those that talk to the server. They take turns: some kill a worker, or list all jobs."""
+
+LIMIT_S = 400
+"""For one notebook that hangs."""
+
+
+class Guide:
+    """Runs each notebook once, two side by side; one that fails takes no other with it.
+
+    Attributes:
+        folder: Where the notebooks run.
+        server: The server of that folder, with two Dask workers.
+        mailbox: The emails that they have sent.
+    """
+
+    def __init__(self, work: Path, until_the_end: ExitStack) -> None:
+        self._work = work
+        self.folder = work / "notebooks"
+        shutil.copytree(NOTEBOOKS, self.folder, ignore=ignore_patterns("runs"))
+        variables = whole_environment() | server_variables() | {"VGD_WORKERS": "2"}
+        self.mailbox = until_the_end.enter_context(mail_server())
+        variables["VGD_MAIL_SERVER"] = self.mailbox.url
+        self.server = HeadlessServer(Order(str(self.folder.resolve())), variables)
+        until_the_end.callback(self.server.close)
+        self._lanes = {is_served: ThreadPoolExecutor(1) for is_served in (True, False)}
+        for lane in self._lanes.values():
+            until_the_end.callback(lane.shutdown)
+        self._runs: dict[str, Future[Outcome]] = {}
+
+    def begin(self, name: str) -> Future[Outcome]:
+        if name not in self._runs:
+            lane = self._lanes[name in SERVED]
+            self._runs[name] = lane.submit(lambda: asyncio.run(self._run(name)))
+        return self._runs[name]
+
+    def results(self, name: str) -> dict[str, Any]:
+        return self.begin(name).result().results
+
+    async def _run(self, name: str) -> Outcome:
+        work, server = self._work / name, self.server.place
+        own = {"VGD_STATE_DIR": str(work / "state"), "JUPYTER_RUNTIME_DIR": str(work / "ran")}
+        if name in SERVED:
+            own |= {"VGD_SERVER_URL": server.url, "VGD_SERVER_TOKEN": server.token}
+        port = {"port": free_port()} if name in ("03_from_node_red", "20_from_n8n") else {}
+        parameters = PARAMETERS[name] | port
+        if name == "06_schedules_and_workflows":
+            chat = f"mailto://127.0.0.1:{self.mailbox.port}?from=vgd@plant.example&to=chat@plant.example"
+            parameters |= {"email_to": "team@plant.example", "webhook_url": chat}
+        async with asyncio.timeout(LIMIT_S):
+            return await Runner(FLOW_COMMAND, whole_environment() | server_variables() | own).run(
+                self.folder / f"{name}.ipynb", parameters, run="r",
+                folder=work / "run", progress=lambda _: None,
+            )  # fmt: skip
+
+
+@contextmanager
+def running_guide(work: Path) -> Iterator[Guide]:
+    with ExitStack() as until_the_end:
+        yield Guide(work, until_the_end)

@@ -1,0 +1,186 @@
+"""A pytest plugin that assigns each test to a tier, and enforces the rules of that tier.
+
+A test is in the *long* tier if it is marked ``long``. Otherwise it is in the *integration* tier if
+it is in one of `INTEGRATION_FOLDERS` or is marked ``integration`` or ``needs``. All other tests are
+*unit* tests, which must pass on any machine: they fail if they are skipped, download a model,
+or start a program that their ``starts`` mark does not name.
+"""
+
+import json
+import multiprocessing.util
+import os
+import re
+import shutil
+import sys
+from pathlib import Path
+
+import dialing
+import programs
+import pytest
+
+TIERS = ("unit", "integration", "long")
+INTEGRATION_FOLDERS = ("tests/e2e", "tests/install", "tests/integration")
+
+EVERYWHERE = frozenset({"make", "node", "python", "sh"})
+"""What a unit test may start: the programs that the README asks for, and the POSIX shell."""
+
+SHELL = frozenset({"bash", "cat", "echo", "false", "printf", "seq", "sleep", "test", "true"})
+"""Commands that count as ``sh``. So does one that no package has: a test expects that to fail."""
+
+PROBES = frozenset({"file", "gcc", "git", "ld", "ldconfig", "lscpu", "uname"})
+"""Any test may start these. Libraries use them to describe the machine or their own version."""
+
+EXPECTED_SKIPS = (
+    "this machine has no Landlock or no seccomp",
+    "needs network namespaces",
+    "the kubelet rig needs",
+    "needs Wine on x86-64",
+    "buildah needs a mount namespace",
+)
+"""Reasons that depend on the kernel of the CI host. In CI, any other skip fails."""
+
+
+class ProcessGuard:
+    """Notices when the current test starts a program that it does not declare.
+
+    It raises no error, which the code under test might catch before the test waits in vain.
+
+    Attributes:
+        allowed: The programs that may start; None allows all.
+        unexpected: The others that were started.
+    """
+
+    def __init__(self):
+        self.allowed = None
+        self.unexpected = []
+
+    def install(self):
+        sys.addaudithook(self._audit)
+        spawn = multiprocessing.util.spawnv_passfds  # it raises no audit event
+
+        def checked_spawn(path, *arguments):
+            self._check(path)
+            return spawn(path, *arguments)
+
+        multiprocessing.util.spawnv_passfds = checked_spawn
+
+    def _audit(self, event, arguments):
+        if event in {"subprocess.Popen", "os.posix_spawn"}:
+            self._check(arguments[0])
+        elif event in {"os.fork", "os.forkpty", "os.system"}:
+            self._check("sh" if event == "os.system" else "python")
+
+    def _check(self, path):
+        name = re.sub(r"^python[\d.]*$", "python", Path(os.fsdecode(path)).name)
+        if self.allowed is None or name in self.allowed | PROBES:
+            return
+        is_known = any(name in each.commands.split() for each in programs.PACKAGES.values())
+        is_shell = name in SHELL or not (is_known or shutil.which(path))
+        if not (is_shell and "sh" in self.allowed):
+            self.unexpected.append(name)
+
+
+guard = ProcessGuard()
+
+
+def tier_of(item):
+    if item.get_closest_marker("long"):
+        return "long"
+    is_marked = item.get_closest_marker("integration") or item.get_closest_marker("needs")
+    is_in_folder = item.nodeid.startswith(tuple(f"{folder}/" for folder in INTEGRATION_FOLDERS))
+    return "integration" if is_marked or is_in_folder else "unit"
+
+
+def _arguments(item, mark):
+    return {argument for each in item.iter_markers(mark) for argument in each.args}
+
+
+def pytest_addoption(parser):
+    parser.addoption("--tier", choices=TIERS, help="run only the tests of this tier")
+    parser.addoption("--results", type=Path, help="append a line of JSON for each test to a file")
+
+
+def pytest_configure(config):
+    guard.install()
+    if file := config.getoption("results"):
+        config.pluginmanager.register(ResultLog(file))
+
+
+def pytest_collection_modifyitems(config, items):
+    """Select one tier. By default, select the long tests only if ``-m`` names them."""
+    has_long = re.search(r"\blong\b", config.getoption("markexpr"))
+    tiers = [tier] if (tier := config.getoption("tier")) else TIERS if has_long else TIERS[:2]
+    config.hook.pytest_deselected(items=[item for item in items if tier_of(item) not in tiers])
+    items[:] = [item for item in items if tier_of(item) in tiers]
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    guard.allowed = None
+    dialing.may_download = tier_of(item) != "unit"
+    if tier_of(item) == "unit":
+        guard.allowed = _arguments(item, "starts")
+        if others := guard.allowed - EVERYWHERE:
+            pytest.fail(f"Not every machine has {', '.join(others)}: use `needs`.", pytrace=False)
+    try:
+        programs.require(*sorted(_arguments(item, "needs")))
+    except programs.MissingProgramError as error:
+        raise pytest.fail.Exception(str(error), pytrace=False) from None
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport(item, call):
+    report = yield
+    if call.when == "teardown":
+        guard.allowed = None
+    if names := ", ".join(sorted(set(guard.unexpected))):
+        guard.unexpected.clear()
+        report.outcome = "failed"
+        report.longrepr = (
+            f"This unit test started {names}. Mark it `integration`, or `needs` with "
+            f"the program's name in {programs.__file__}. A quick test may instead use `starts` "
+            f"with any of: {', '.join(sorted(EVERYWHERE))}."
+        )
+    elif tier_of(item) == "unit" and sys.platform == "linux":
+        _fail_skip(report, "A unit test is never skipped. Mark it `integration` or `needs`.")
+    return _fail_skip_in_ci(report)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_make_collect_report(collector):
+    report = yield
+    if collector.config.getoption("tier") == "unit":
+        _fail_skip(report, "A file of tests is never skipped as a whole. Mark its tests instead.")
+    return _fail_skip_in_ci(report)
+
+
+def _fail_skip_in_ci(report):
+    if os.environ.get("CI"):
+        _fail_skip(report, f"This skip is not expected in CI; see {__file__}.", EXPECTED_SKIPS)
+    return report
+
+
+def _fail_skip(report, advice, expected=()):
+    if report.skipped and not hasattr(report, "wasxfail"):
+        reason = report.longrepr[2]
+        if not any(each in reason for each in expected):
+            report.outcome = "failed"
+            report.longrepr = f"{reason}\n{advice}"
+
+
+class ResultLog:
+    """Writes the name, outcome and duration of each test as soon as it ends."""
+
+    def __init__(self, file):
+        self._file = file
+        self._reports = []
+
+    def pytest_runtest_logreport(self, report):
+        self._reports.append(report)
+        if report.when == "teardown":
+            reports, self._reports = self._reports, []
+            outcomes = {"passed" if hasattr(each, "wasxfail") else each.outcome for each in reports}
+            outcome = min(outcomes, key=("failed", "skipped", "passed").index)
+            row = [report.nodeid, outcome, sum(each.duration for each in reports)]
+            with self._file.open("a", encoding="utf-8") as log:
+                log.write(json.dumps(row) + "\n")
