@@ -1,1 +1,1 @@
-"""What the platform does beside running a flow in one process."""
+"""Platform services around the engine: sandboxes, networking, storage, secrets and more."""

@@ -1,4 +1,4 @@
-"""The client of a Jupyter server with VGD: plain JSON in and out, blocking calls."""
+"""The blocking REST client for a Jupyter server with VGD; it sends and returns JSON."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ from vgd_kernel.services.headless import HeadlessServer, Order
 from vgd_kernel.services.request_values import request_value
 
 TIMEOUT_S = 30.0
-"""Time for an answer, on top of what a call itself waits."""
+"""Response timeout, in addition to the time that a call asks the server to wait."""
 
 POLL_S = 20.0
-"""Longest wait in one request; longer waits are several."""
+"""Maximum duration of one long poll; longer waits use several requests."""
 
 
 Json = dict[str, Any]
@@ -158,7 +158,6 @@ class BaseClient:
             self._server.close()
 
     def __enter__(self) -> Self:
-        """Return itself."""
         return self
 
     def __exit__(
@@ -167,7 +166,6 @@ class BaseClient:
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        """Close."""
         self.close()
 
     # -- who and what --------------------------------------------------------------------------
@@ -282,7 +280,7 @@ def url_path(*parts: object) -> str:
 
 
 def _refusal(url: str, answer: httpx.Response) -> ServerError:
-    """Return the error for an answer that is no success, of the server at an address."""
+    """Return the error for an unsuccessful response from the server at ``url``."""
     status = answer.status_code
     try:
         data = answer.json()

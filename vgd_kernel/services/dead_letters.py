@@ -21,7 +21,7 @@ MOST_BYTES = 1_000_000
 
 
 def dead_letter(node: str, author: str, error: str | BaseException, msg: Message) -> Json:
-    """Return a message as JSON data from which it can be made again, without secrets."""
+    """Return a failed message as restorable JSON data, with secrets redacted."""
     own = {key: value for key, value in msg.items() if key not in SHARED_KEYS}
     data = _whole(own)
     return {

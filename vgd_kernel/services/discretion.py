@@ -1,4 +1,4 @@
-"""What a process that runs flows prints, without secrets: its output is kept in logs."""
+"""Redacts secrets from a process's stdout and stderr, and remembers recent output."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _recent: deque[str] = deque(maxlen=RECENT_WRITES)
 
 
 class _Discreet:
-    """A stream that leaves secrets out; all else is the stream's that it writes to."""
+    """A text stream wrapper that redacts secrets."""
 
     def __init__(self, plain: TextIO) -> None:
         self._plain = plain
@@ -39,7 +39,7 @@ class _Discreet:
 
 
 def print_no_secrets() -> None:
-    """Leave secrets out of all that this process prints from now on."""
+    """Redact secrets from everything that this process prints from now on."""
     for name in ("stdout", "stderr"):
         plain = getattr(sys, name)
         if isinstance(plain, _Discreet):

@@ -1,8 +1,8 @@
-"""Values as Python has them, for messages that leave a worker as JSON.
+"""Type-preserving JSON encoding for message values that leave a worker.
 
-JSON has texts, numbers, lists and objects; a date, an array or a table becomes one of these on the
-way (`vgd_kernel.model.values.serialize`), for canvases and other programs. What is written here
-travels beside it, so that a notebook gets the value itself. Nothing of it is unpickled.
+Plain JSON serialization (`vgd_kernel.model.values.serialize`) simplifies dates, arrays and tables
+for canvases and other programs. This encoding is sent alongside it, so that a notebook gets the
+original value. Nothing is unpickled.
 """
 
 from __future__ import annotations
@@ -24,30 +24,26 @@ from vgd_kernel.model.values.serialize import MAX_ROWS, to_jsonable
 from vgd_kernel.services.tables.columns import put_together, take_apart
 
 MARK = "$python"
-"""Key of an object that stands for a value; what it is stands there."""
+"""The key that holds the type name of an encoded value."""
 
 MOST_CELLS = 10_000
-"""Of a table as many rows travel as have so many cells, at least `MAX_ROWS`: a year of days with 27
-columns. A debug node is for looking; data goes through other nodes."""
+"""Tables are truncated to this many cells (a year of days with 27 columns), but to at least
+`MAX_ROWS` rows. A debug node is for inspection, not for data transfer."""
 
 _CONTAINERS: dict[str, Callable[[Any], Any]] = {"tuple": tuple, "set": set, "frozenset": frozenset}
 _FROM_TEXT: dict[str, type[Any]] = {"Decimal": Decimal, "UUID": UUID, "Path": Path}
 
 OnCut = Callable[[int, int], None]
-"""Hears of a table of which only the first rows came: how many, and of how many."""
+"""Called for a truncated table with the received and total row counts."""
 
 
 def exact_parts(msg: Mapping[str, Any]) -> dict[str, Any]:
-    """Return, as JSON data, the properties of a message that are more than JSON can say.
-
-    Args:
-        msg: One that has a JSON form: finite, without cycles.
-    """
+    """Encode the properties that plain JSON cannot represent. ``msg`` must have no cycles."""
     return {key: write(value) for key, value in msg.items() if not _is_plain(value)}
 
 
 def without_exact(body: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the JSON of a debug message as those read it who are no Python."""
+    """Return a debug message's JSON without the exact values, for non-Python clients."""
     return {key: value for key, value in body.items() if key != "exact"}
 
 
@@ -122,14 +118,10 @@ def _write_other(value: Any) -> Any:
 
 
 def read(data: Any, on_cut: OnCut = lambda rows, of: None) -> Any:
-    """Return the value that `write` has written.
-
-    Args:
-        data: What it returned.
-        on_cut: Hears of tables that are not whole.
+    """Decode the result of `write`, calling ``on_cut`` for each truncated table.
 
     Raises:
-        ImportError: The value is one of a library that is not installed here.
+        ImportError: The value needs a library that is not installed.
     """
     if isinstance(data, list):
         return [read(item, on_cut) for item in data]

@@ -1,4 +1,4 @@
-"""Which Jupyter server a process belongs to."""
+"""Discovers the Jupyter server, JupyterHub or space that a process belongs to."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from vgd_kernel.system.files import read_json_object, write_private
 from vgd_kernel.system.process import pid_exists
 
 WHOLE_HUB = "hub/"
-"""Below the service: where calls are about all spaces."""
+"""The path under the hub service for calls that cover all spaces."""
 
 
 @dataclass(frozen=True, slots=True)
 class ServerPlace:
-    """Where a server is and what opens it.
+    """A server's URL and token.
 
     Attributes:
         url: Base URL, with the slash at its end.
@@ -32,13 +32,13 @@ class ServerPlace:
 
 @dataclass(frozen=True, slots=True)
 class LocalServer:
-    """A Jupyter server of this user that says it runs here.
+    """A local Jupyter server of this user, from its runtime file.
 
     Attributes:
-        pid: Its process id.
-        place: Where it is.
-        root: Its folder.
-        lasts: It does not end with a process that has started it for itself.
+        pid: Its process ID.
+        place: Its URL and token.
+        root: Its root folder.
+        lasts: False for a private server that stops with the process that started it.
     """
 
     pid: int
@@ -66,7 +66,7 @@ def find_server(environment: Mapping[str, str], parent: int) -> ServerPlace | No
         prefix = environment.get("JUPYTERHUB_SERVICE_PREFIX", "/")
         parts = urlsplit(hub_url)
         url = _with_slash(urlunsplit((parts.scheme, _reachable(parts.netloc), prefix, "", "")))
-        # the server of a Binder has a token of its own, and the hub's opens nothing there
+        # a Binder server has its own token and rejects the hub's
         places = (server.place for server in local_servers())
         same = (place.token for place in places if _door(place.url) == _door(url))
         return ServerPlace(url, next(same, "") or hub_token)
@@ -104,7 +104,7 @@ _IN_HUB = re.compile(r"(\w+://[^/]+.*?)/(?:user|services/vgd/spaces)/[^/]")
 
 
 def local_servers() -> Iterator[LocalServer]:
-    """Yield the Jupyter servers of this user that say they run here."""
+    """Yield this user's running Jupyter servers, from their runtime files."""
     try:
         from jupyter_core.paths import jupyter_runtime_dir
     except ImportError:
@@ -119,23 +119,20 @@ def local_servers() -> Iterator[LocalServer]:
 
 
 def path_on_server(file: Path, url: str) -> str:
-    """Return how a server of this machine names a file: below its folder, if it lies there."""
+    """Return a file's path relative to a local server's root, if it is inside that root."""
     roots = (server.root for server in local_servers() if _door(server.place.url) == _door(url))
     inside = (file.relative_to(root) for root in roots if file.is_relative_to(root))
     return next(inside, file).as_posix()
 
 
 def servers_with(folder: Path, servers: Iterable[LocalServer]) -> list[LocalServer]:
-    """Return those of some servers whose folder has another one in it.
-
-    The nearest come first, and of those in one folder the ones that last.
-    """
+    """Return the servers whose root contains a folder: nearest first, private ones last."""
     having = [server for server in servers if folder.is_relative_to(server.root)]
     return sorted(having, key=lambda s: (len(s.root.parts), s.lasts), reverse=True)
 
 
 def note_holder(folder: Path, place: ServerPlace | None) -> None:
-    """Write into a state folder which server runs its deployments and jobs; None: none any more."""
+    """Record which server owns a state folder; None removes the record."""
     file = folder / _HOLDER
     if place is None:
         file.unlink(missing_ok=True)
@@ -144,7 +141,7 @@ def note_holder(folder: Path, place: ServerPlace | None) -> None:
 
 
 def place_of_holder(folder: Path) -> ServerPlace | None:
-    """Return the server that runs the deployments and jobs of a state folder, if it says so."""
+    """Return the server that is recorded as the owner of a state folder, if any."""
     info = read_json_object(folder / _HOLDER)
     return ServerPlace(str(info["url"]), str(info["token"])) if "url" in info else None
 
@@ -152,7 +149,7 @@ def place_of_holder(folder: Path) -> ServerPlace | None:
 _HOLDER = "server.json"
 
 PRIVATE = "vgd_private"
-"""Key in what a server says of itself; it ends with the process that started it for itself."""
+"""The runtime file key that marks a server that stops with its parent process."""
 
 
 def _reachable(netloc: str) -> str:
@@ -175,10 +172,10 @@ def _number(text: str) -> int:
 
 
 def find_hub(environment: Mapping[str, str]) -> ServerPlace:
-    """Return where calls about usage, limits and changes go for this process's whole hub.
+    """Return the endpoint for hub-wide calls about usage, limits and changes.
 
     Raises:
-        ServerError: It is in none.
+        ServerError: This process is not in a hub.
     """
     try:
         place = find_space(environment, "any")

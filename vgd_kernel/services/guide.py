@@ -1,4 +1,4 @@
-"""The notebooks of the guide, as the installed package brings them along."""
+"""Locates the guide's notebooks in the checkout or the installed package."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ _KINDS = (
 
 
 def guide_folder() -> Path:
-    """Return where the guide lies: in the checkout that this code runs from, or the installation.
+    """Return the guide's folder in the source checkout, or else in the installation.
 
     Raises:
-        PlatformError: In neither.
+        PlatformError: The guide is missing.
     """
     in_checkout = Path(__file__).parents[2] / "notebooks"
     if (in_checkout / FIRST).is_file():

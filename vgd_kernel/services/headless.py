@@ -1,7 +1,7 @@
-"""A headless Jupyter server that lives as long as the process that started it.
+"""Starts a headless Jupyter server that stops with its parent process.
 
-Its standard input is a pipe to its owner: the first line tells it what to be, and the end of
-the pipe, however the owner ends, is the end of the server.
+Its standard input is a pipe from the parent. The first line is its configuration, and it exits when
+the pipe closes, however the parent exits.
 """
 
 from __future__ import annotations
@@ -30,29 +30,29 @@ from vgd_kernel.system.process import spawn as spawn_process
 from vgd_kernel.system.retry import backoff_s
 
 START_LIMIT_S = 60.0
-"""Time until it listens; two to five seconds are usual."""
+"""Startup timeout; two to five seconds are typical."""
 
 STOP_LIMIT_S = 15.0
 """Time for its workers to stop; then it is killed."""
 
 
 LONGEST_PAUSE_S = 30.0
-"""Between two starts of a server that does not stay up."""
+"""Maximum delay between restarts of a server that keeps exiting."""
 
 logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """What a headless server is to be.
+    """The configuration of a headless server.
 
     Attributes:
-        root: Its folder.
-        state: Its state folder; by the settings when empty, one that goes with it when None.
+        root: Its root folder.
+        state: Its state folder; empty uses the settings, and None uses a temporary one.
         host: Address to listen on.
-        port: Port to listen on, or the next free one; any when 0.
-        token: What opens it.
-        tells: Whether what it logs stands in its owner's log, too.
+        port: Port to listen on, or the next free one; 0 picks any.
+        token: Its access token.
+        tells: Whether its log records are forwarded to the parent's log.
     """
 
     root: str
@@ -64,13 +64,13 @@ class Order:
 
 
 class Waiting(NamedTuple):
-    """A process that imports what a server needs, and does nothing else until it has an order."""
+    """A prestarted server process that has done its imports and awaits its configuration."""
 
     process: subprocess.Popen[bytes]
     log: IO[bytes]
 
     def dismiss(self) -> None:
-        """End it without an order."""
+        """Kill the unused process."""
         with self.log, self.process:
             self.process.kill()
 
@@ -109,17 +109,17 @@ class HeadlessServer:
         account: Mapping[str, Any] | None = None,
         waiting: Waiting | None = None,
     ) -> None:
-        """Start it.
+        """Start the server and wait until it listens.
 
         Args:
-            order: What it is to be.
-            environment: All its variables; those of this process when absent.
-            account: Whose it is: ``user``, ``group`` and ``extra_groups`` of `subprocess.Popen`;
-                this process's own when absent.
-            waiting: The process that becomes it; a new one when absent.
+            order: Its configuration.
+            environment: All its variables; defaults to those of this process.
+            account: ``user``, ``group`` and ``extra_groups`` for `subprocess.Popen`; defaults to
+                the current account.
+            waiting: A prestarted process to use instead of a new one.
 
         Raises:
-            ServerError: It does not start.
+            ServerError: It failed to start.
         """
         self._process, self._log = waiting or spawn(order.root, environment, account)
         assert self._process.stdin is not None
@@ -151,7 +151,7 @@ class HeadlessServer:
             threading.Thread(target=self._listen, daemon=True).start()
 
     def _listen(self) -> str | None:
-        """Hand on what it logs, until it says where it is or ends."""
+        """Forward its log records until it reports its URL or exits."""
         assert self._process.stdout is not None
         with contextlib.suppress(ValueError):  # the pipe was closed here
             for line in self._process.stdout:
@@ -164,12 +164,12 @@ class HeadlessServer:
 
     @property
     def log_file(self) -> Path:
-        """Where its warnings and errors stand while it runs."""
+        """The file with its warnings and errors, which exists while it runs."""
         return Path(self._log.name)
 
     @property
     def has_ended(self) -> bool:
-        """It does not run any more."""
+        """Whether the server has exited."""
         return self._process.poll() is not None
 
     def wait(self) -> int:
@@ -177,12 +177,12 @@ class HeadlessServer:
         return self._process.wait()
 
     def abandon(self) -> None:
-        """End it as a crash would: its workers go on, until the next server adopts them."""
+        """Kill it like a crash; its workers keep running until the next server adopts them."""
         self._process.kill()
         self.close()
 
     def close(self) -> None:
-        """End it with its workers; harmless when it has ended."""
+        """Stop the server and its workers; safe to call more than once."""
         atexit.unregister(self.close)
         for pipe in (self._process.stdin, self._process.stdout):
             if pipe is not None:

@@ -22,7 +22,7 @@ class Interruptible(Protocol):
 
 
 interruptible: WeakSet[Interruptible] = WeakSet()
-"""Those of this process; each adds itself."""
+"""All instances in this process; each registers itself."""
 
 
 def interrupt_all() -> list[asyncio.Task[None]]:

@@ -1,1 +1,1 @@
-"""Packages of node types that others write: a first one to start from, and checks of one."""
+"""Scaffolding and checks for third-party node packages."""

@@ -1,4 +1,4 @@
-"""What a program can check of a package of node types: its wheel, and the classes in it."""
+"""Automated checks of a node package: its metadata, wheel contents and node classes."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import GROUP
 
 KEYWORD = "vgd-nodes"
-"""By which people find such packages in an index."""
+"""The keyword that identifies node packages in a package index."""
 
 LEAST_HELP_LENGTH = 60
-"""As for the built-in nodes: less cannot say what goes in and what comes out."""
+"""The same minimum as for built-in nodes; shorter help cannot cover inputs and outputs."""
 
 _PRIVATE_FILE = re.compile(r"\.env(\..*)?|id_(rsa|ed25519|ecdsa)|.*_cred\.json|\.(netrc|pypirc)")
 _PRIVATE_KEY = re.compile(rb"-----BEGIN [A-Z ]*PRIVATE KEY-----\s+[\w+/]{20}")
@@ -32,7 +32,7 @@ _PRIVATE_KEY = re.compile(rb"-----BEGIN [A-Z ]*PRIVATE KEY-----\s+[\w+/]{20}")
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """Something to mend.
+    """A problem in a package.
 
     Attributes:
         severity: An error keeps the package from being published.
@@ -46,7 +46,7 @@ class Finding:
 
 
 def review_metadata(package: Distribution) -> Iterator[Finding]:
-    """Yield what a package fails to say of itself."""
+    """Yield an error or warning for each missing metadata field."""
     fields = package.metadata
     keys = {key.lower() for key in fields}
     for is_there, what in (
@@ -65,7 +65,7 @@ def review_metadata(package: Distribution) -> Iterator[Finding]:
 
 
 def review_files(package: Distribution, root: Path) -> Iterator[Finding]:
-    """Yield what is wrong with the files of a wheel that lies unpacked in a folder."""
+    """Yield the problems in the files of a wheel that is unpacked in ``root``."""
     # pydantic is how a node declares its fields
     allowed = {"pydantic", *_requirements(package)}
     own = {path.name.partition(".")[0] for path in root.iterdir()}
@@ -102,11 +102,11 @@ def _is_provided(module: str, requirements: set[str]) -> bool:
 
 
 def review_type(cls: type[Node], other_types: Collection[str], docs: str) -> Iterator[Finding]:
-    """Yield what is wrong with a node type.
+    """Yield the problems of a node class.
 
     Args:
-        cls: Its class.
-        other_types: Those of all other packages.
+        cls: The node class.
+        other_types: The node types of all other packages.
         docs: The text of the package's readme and pages.
     """
     for text in _mistakes(cls, other_types):

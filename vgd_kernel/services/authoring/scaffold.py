@@ -1,4 +1,4 @@
-"""A new package of node types, from the files in ``template``."""
+"""Generates a new node package from the files in ``template``."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _FILES = {
     "src/@module/@file.py": "node.py",
     "tests/test_@file.py": "test.py",
 }
-"""Path in the package to its template, which has the further ending ``.in``."""
+"""Maps each path in the package to its template's name, without the ``.in`` suffix."""
 
 _TAKEN_CLASSES = frozenset({"Context", "Message", "Node", "Receive", "None", "True", "False"})
 

@@ -1,6 +1,6 @@
-"""The access of a server's flows: the settings and the owner's grants, within a flow's limits.
+"""Computes a flow's sandbox access from the settings, owner grants and its own limits.
 
-It also describes that access, and what a document reaches, as ``openapi.yaml`` has them.
+It also describes that access, and the resources that a flow uses, as defined in ``openapi.yaml``.
 """
 
 from __future__ import annotations
@@ -39,22 +39,22 @@ Json = dict[str, Any]
 
 
 class GrantError(FlowError):
-    """Somebody may not make this change to a sandbox."""
+    """The user is not allowed to make this change to a sandbox."""
 
     http_status = 403
 
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """A flow whose access is in question.
+    """A flow whose sandbox access is being computed.
 
     Attributes:
-        place: What it runs as.
-        name: Names its output folder in a home directory.
+        place: The kind of run, such as a deployment or a job.
+        name: The name of its output folder in a home directory.
         folder: Its folder, absolute or relative to the server's root.
-        entries: Its document.
-        choice: What its owner has decided.
-        by_guest: A guest has deployed this document.
+        entries: The flow document.
+        choice: The owner's sandbox options.
+        by_guest: Whether a guest deployed this document.
     """
 
     place: Place
@@ -66,7 +66,7 @@ class Subject:
 
 
 class Access:
-    """Decides for the flows of one server. Methods that take a `Subject` block.
+    """Computes sandbox access for one server's flows. Methods that take a `Subject` block.
 
     Attributes:
         homes: Folders that count as home directories; ``.`` is the server's root folder.
@@ -75,12 +75,12 @@ class Access:
     def __init__(
         self, settings: SandboxSettings, root: Path, site: SandboxSite, *, is_space: bool = False
     ) -> None:
-        """Take the server's settings and root folder; that of a hub's space is a home."""
+        """With ``is_space``, the root folder counts as a home directory."""
         self._settings, self._root, self._site = settings, root, site
         self.homes = (*site.homes, *(".",) * is_space)
 
     def is_required(self, place: Place) -> bool:
-        """Tell whether the settings confine the flows of a place."""
+        """Return whether the settings require a sandbox for this kind of run."""
         return self._settings.policy(place).confined
 
     def _may_grant(self, place: Place) -> bool:
@@ -95,7 +95,7 @@ class Access:
         *,
         is_guest: bool = False,
     ) -> SandboxChoice:
-        """Return a choice after a request; None leaves a part as it is.
+        """Return the choice with a requested change applied; None leaves a field unchanged.
 
         Raises:
             FlowError: The change is not allowed, or would have no effect.
@@ -201,7 +201,7 @@ class Access:
         return {**self.reach(subject), "sandbox_node": added[0] if added else None}
 
     def reach(self, subject: Subject) -> Json:
-        """Return what a document reaches, and what of it the sandbox would refuse."""
+        """Return the paths, hosts and processes that a flow uses, and which would be denied."""
         services = self._services(subject)
         policy, service = services[Policy], services.__getitem__
         lists: dict[str, list[str]] = {

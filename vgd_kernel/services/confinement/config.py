@@ -1,4 +1,4 @@
-"""Settings of the sandboxes: where code is confined, and how."""
+"""Sandbox settings: which runs are sandboxed, and their access and resource limits."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ Place = Literal["deployments", "jobs", "spaces", "imported"]
 PLACES: tuple[Place, ...] = get_args(Place)
 
 _NOTHING = ","
-"""An empty list as a variable; an empty variable would not override a file."""
+"""Encodes an empty list, because an empty variable would not override the settings file."""
 
 
 def check_path_rule(rule: str) -> str:
-    """Return a rule for paths.
+    """Validate a path rule and return it without surrounding whitespace.
 
     Raises:
-        ValueError: It would not mean what it seems to.
+        ValueError: It is empty, or has wildcards, commas or unknown placeholders.
     """
     if rule not in (FOLDER, OUTPUT) and (not rule.strip() or set(rule) & set("{}*,\n\0")):
         raise ValueError(f"{FOLDER}, {OUTPUT}, or a file or folder without wildcards and commas")
@@ -31,7 +31,7 @@ def check_path_rule(rule: str) -> str:
 
 
 class SandboxSettings(BaseModel):
-    """Whose code is confined; the help of the *sandbox* node says what that means."""
+    """Settings for sandboxing; see the help of the *sandbox* node."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
@@ -123,11 +123,11 @@ class SandboxSettings(BaseModel):
         )
 
     def for_jobs(self) -> dict[str, str]:
-        """Return the variables that bind the process of a job, whatever its folder's file says."""
+        """Return variables that enforce these settings in a job, overriding its settings file."""
         return self._variables(self.confine) if self.policy("jobs").confined else {}
 
     def for_spaces(self) -> dict[str, str]:
-        """Return the variables that bind the server of a space, whatever its owner's file says."""
+        """Return variables that enforce these settings in a space, overriding its settings file."""
         more = ",deployments,jobs" if self.policy("spaces").confined else ""
         return self._variables(self.confine + more) if listed(self.confine) else {}
 
@@ -137,7 +137,7 @@ class SandboxSettings(BaseModel):
 
 
 def variables_of(policy: Policy, place: Place, homes: Sequence[str]) -> dict[str, str]:
-    """Return the variables from whose settings another process gets a policy for a place."""
+    """Return the environment variables that give another process this policy for a place."""
     values = asdict(policy) | {"homes": tuple(homes)}
     del values["confined"], values["within"]
     texts = {k: ",".join(v) if isinstance(v, tuple) else str(v) for k, v in values.items()}

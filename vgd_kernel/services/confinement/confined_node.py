@@ -1,4 +1,4 @@
-"""A node whose Python runs in a confined worker: what the code may have the platform do."""
+"""The message handler of a sandboxed Python node, and the calls that its code may make."""
 
 from __future__ import annotations
 
@@ -33,20 +33,20 @@ MOST_TIMERS = 10_000
 MOST_CHARACTERS = 10_000
 
 LINE_BYTES = 4096
-"""What a line of the log, a status or an error counts against the limit on output."""
+"""The amount that a log line, status or error counts toward the output limit."""
 
 RESTART_S = 1.0
-"""Pause before code that works by itself is loaded again."""
+"""Delay before reloading code that runs without input messages."""
 
 STOP_S = 3.0
-"""Longest wait for the code that runs at the stop."""
+"""Timeout for the node's stop code."""
 
 SHOWN = frozenset({"text/plain", "image/png", "image/jpeg", PLOTLY})
-"""HTML, SVG and scripts would run in the browser, with the rights of who looks at them."""
+"""Allowed MIME types. HTML, SVG and scripts would run with the viewer's permissions."""
 
 
 class ConfinedNode(Supervisor, Pipeline):
-    """The handler of such a node."""
+    """Forwards a node's messages to its worker, and applies the worker's effects."""
 
     loading = "loading its code in the sandbox"
 
@@ -62,13 +62,7 @@ class ConfinedNode(Supervisor, Pipeline):
     ) -> None:
         """Start the worker, unless the code does nothing before the first message.
 
-        Args:
-            zygote: Forks its workers.
-            policy: Their limits.
-            ctx: The node's context.
-            code: Its Python.
-            turns: Those of the run.
-            hidden: Variables of the process that the code must not see.
+        ``hidden`` holds the environment variables that the code must not see.
         """
         super().__init__(zygote, policy)
         self._ctx, self._code, self._turns, self._hidden = ctx, code, turns, hidden
@@ -97,7 +91,7 @@ class ConfinedNode(Supervisor, Pipeline):
             self._inlet.expect()
 
     async def __call__(self, msg: Message) -> None:
-        """Handle one message, for who has no tickets."""
+        """Handle one message for a caller that does not use tickets."""
         self.submit(msg, promise := Promise())
         self.flush()
         await promise.result()

@@ -1,4 +1,4 @@
-"""The platform's ends of a worker's sockets; nothing here waits more than a moment."""
+"""Non-blocking reader and writer for the platform's side of a worker's sockets."""
 
 from __future__ import annotations
 
@@ -10,14 +10,13 @@ from vgd_kernel.services.confinement.frames import HEAD
 from vgd_kernel.services.confinement.lookout import Lookout
 
 READ_BYTES = 1 << 16
-"""Read in one turn of the loop, so that a worker that floods does not hold up the others."""
+"""Read size per loop iteration, so that one flooding worker cannot stall the others."""
 
 
 class Outlet:
-    """Writes to a socket as fast as the other side reads."""
+    """A buffered, non-blocking socket writer."""
 
     def __init__(self, end: socket.socket) -> None:
-        """Take the socket."""
         end.setblocking(False)
         self._end = end
         self._loop = asyncio.get_running_loop()
@@ -25,7 +24,7 @@ class Outlet:
 
     @property
     def is_behind(self) -> bool:
-        """Whether something still waits to be written."""
+        """Whether buffered data is waiting to be written."""
         return bool(self._unsent)
 
     def write(self, data: bytes) -> None:
@@ -37,7 +36,6 @@ class Outlet:
             self._loop.add_writer(self._end, self._go_on)
 
     def close(self) -> None:
-        """Write no more."""
         self._loop.remove_writer(self._end)
 
     def _send(self, data: bytes | bytearray) -> int:
@@ -45,7 +43,7 @@ class Outlet:
             return self._end.send(data)
         except BlockingIOError:
             return 0
-        except OSError:  # the worker has ended, which the reader finds
+        except OSError:  # the worker has exited, which the reader detects
             return len(data)
 
     def _go_on(self) -> None:
@@ -55,14 +53,14 @@ class Outlet:
 
 
 class Inlet:
-    """Cuts what a worker writes into frames, and counts them against its limit.
+    """Splits a worker's output into frames and counts them toward its output limit.
 
     Attributes:
-        used_bytes: What has come since the owner last set it to 0.
+        used_bytes: Bytes received since the owner last reset this to 0.
     """
 
     LEAST_BYTES = 256
-    """What a frame counts at least: a small message takes that much memory."""
+    """The minimum size charged per frame; a small message uses this much memory."""
 
     def __init__(
         self,
@@ -71,7 +69,7 @@ class Inlet:
         on_frame: Callable[[int, int, bytes], None],
         on_end: Callable[[bool], None],
     ) -> None:
-        """Begin to read; ``on_end`` gets True at the limit, False when the worker has hung up."""
+        """Start reading. ``on_end`` gets True at the limit, False if the worker disconnects."""
         self.used_bytes = 0
         self._end, self._most_bytes = end, most_bytes
         self._on_frame, self._on_end = on_frame, on_end
@@ -82,12 +80,12 @@ class Inlet:
         self._lookout = Lookout(end.fileno())
 
     def expect(self) -> None:
-        """Read now what comes within a moment."""
+        """Busy-poll briefly, and read any data that arrives."""
         if self._lookout.has_come():
             self._read()
 
     def close(self) -> None:
-        """Read no more, and drop what has been read."""
+        """Stop reading and discard buffered frames."""
         self._is_open = False
         self._loop.remove_reader(self._end)
 

@@ -1,4 +1,4 @@
-"""A policy as a sandbox node, in which form it goes along with a flow to wherever that runs."""
+"""Converts between a policy and a sandbox node, which travels with the flow document."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def confined(entries: Iterable[Entry], policy: Policy, name: str) -> list[Entry]
 
 
 def asked_by(entries: Iterable[Mapping[str, Any]], platform: Policy = TRUSTED) -> Policy:
-    """Return the platform's policy, made stricter by what sandbox nodes ask for a whole flow."""
+    """Return the platform's policy, tightened by the flow-scoped sandbox nodes."""
     policy = platform
     for entry in entries:
         if has_type(entry, SANDBOX_TYPE) and not entry.get("d"):

@@ -1,4 +1,4 @@
-"""Nodes whose Python runs in the flow's own environment: one process cannot hold two versions."""
+"""Node handlers for flows with their own Python environment, which needs a separate process."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from vgd_kernel.system.process import describe_exit
 
 
 class ConfinedEnvironmentNode(ConfinedNode):
-    """In a sandbox, which can read the environment."""
+    """Runs the code in a sandbox that can read the flow's environment."""
 
     codec_class = ColumnCodec
 
@@ -29,7 +29,7 @@ class ConfinedEnvironmentNode(ConfinedNode):
 
 
 class TrustedEnvironmentNode(ConfinedEnvironmentNode):
-    """With the rights of the platform, and without limits.
+    """Runs the code with the platform's permissions and without limits.
 
     Attributes:
         variables: The environment variables of its process.

@@ -1,7 +1,7 @@
-"""The files of confined Python: the platform opens them for it, after asking the guard.
+"""Performs file operations for sandboxed Python code, after checking them with the guard.
 
-Landlock can grant only whole folders, with their hidden files. So a worker has no rights to the
-flow's files, and asks for each one (`inside.files`). Every argument may be forged.
+Landlock can grant only entire folders, including hidden files. A worker therefore has no access to
+the flow's files and requests each one (`inside.files`). Every argument is untrusted.
 """
 
 # ruff: noqa: PTH102, PTH105, PTH107, PTH112, PTH114, PTH116, PTH118 - as the worker calls them
@@ -25,7 +25,6 @@ class FileRequests:
     """Carries out the file operations of one node; relative paths start at the flow's folder."""
 
     def __init__(self, guard: PolicyGuard) -> None:
-        """Take the guard for the node's policy."""
         self._guard = guard
 
     def perform(self, operation: str, arguments: list[Any]) -> Any:

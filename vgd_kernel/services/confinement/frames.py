@@ -1,7 +1,6 @@
-"""What passes between the platform and a worker: frames of MessagePack, tables in them as Arrow.
+"""The wire protocol between the platform and a worker: MessagePack frames, with Arrow tables.
 
-Nothing that is read can run code. A frame has a kind, the number of the job that it belongs to,
-and an object.
+Decoding never runs code. A frame has a kind, a job number and an object.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from vgd_kernel.services.parcels import PORTABLE, Borrow, Lend, Packer, Unpacker
 from vgd_kernel.services.tables.arrow import from_arrow, knows_arrow
 
 HEAD = struct.Struct("<BII")
-"""Kind, job, and the bytes that follow."""
+"""The frame header: kind, job number and body size."""
 
 MESSAGE, JOB, ANSWER = range(3)
 """To a worker: a message to handle, any other job, the answer to its question."""
@@ -24,7 +23,7 @@ READY, SEND, DONE, EFFECT, QUESTION = range(3, 8)
 """From a worker: it is confined, a result for port 0, a job has ended, calls of the platform."""
 
 IN_PARTS = 0x80
-"""Flag of the kind: the object has big values, which follow it."""
+"""Flag in the kind: large values follow the object as separate parts."""
 
 MOST_BYTES = 1 << 31
 
@@ -35,7 +34,7 @@ _ARROW = 46
 
 
 class _CheckingUnpacker(Unpacker):
-    """Checks Arrow's offsets, which the library follows blindly."""
+    """Validates Arrow offsets, which pyarrow does not check."""
 
     def _restore(self, code: int, data: memoryview) -> Any:
         if code != _ARROW:
@@ -50,14 +49,14 @@ class _CheckingUnpacker(Unpacker):
 
 
 class Codec:
-    """Writes and reads frames; open HTTP requests cross as numbers."""
+    """Encodes and decodes frames. Open HTTP requests are sent as numeric handles."""
 
     packer: type[Packer] = Packer
     unpacker: type[Unpacker] = _CheckingUnpacker
     uses_arrow, place = True, "the sandbox"
 
     def __init__(self, lend: Lend, borrow: Borrow) -> None:
-        """Take what names an HTTP response, and what finds it again."""
+        """``lend`` returns the handle of an HTTP response, and ``borrow`` resolves one."""
         self._pack = self.packer(lend, MOST_BYTES, arrow=self.uses_arrow and knows_arrow()).pack
         self._unpack = self.unpacker().unpack
         self._borrow = borrow

@@ -1,4 +1,4 @@
-"""What an owner decides for the sandbox of one deployment or job, and its table in the store."""
+"""The owner's sandbox grants for a deployment or job, and their database table."""
 
 from __future__ import annotations
 
@@ -47,7 +47,6 @@ class Grants(BaseModel):
         return tuple(dict.fromkeys(rules))
 
     def __bool__(self) -> bool:
-        """Tell whether anything is granted."""
         return bool(self.read or self.write or self.hosts or self.nodes)
 
 
@@ -61,16 +60,15 @@ class SandboxChoice(BaseModel):
     grants: Grants = Field(default_factory=Grants)
 
     def facts(self) -> dict[str, Any]:
-        """Return what differs from the default, for the audit log."""
+        """Return the non-default fields, for the audit log."""
         chosen = self.model_dump(mode="json", exclude_defaults=True)
         return {"sandbox": chosen} if chosen else {}
 
 
 class SandboxTable:
-    """The choices by subject: ``deployment:NAME`` or ``job:ID``."""
+    """Stores sandbox choices by subject: ``deployment:NAME`` or ``job:ID``."""
 
     def __init__(self, database: Database) -> None:
-        """Use an open database."""
         self._database = database
 
     def get(self, subject: str) -> SandboxChoice:

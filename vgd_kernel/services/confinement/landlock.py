@@ -1,4 +1,4 @@
-"""Landlock: a process gives up all files but those that it names. Source: ``landlock(7)``."""
+"""Restricts a process to listed files and ports with Landlock. See ``landlock(7)``."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _OF_FILES = _EXECUTE | _WRITE_FILE | _READ_FILE | _TRUNCATE
 _BIND, _CONNECT = 1, 2
 
 _RIGHTS = {1: 13, 2: 14, 3: 15, 4: 15}
-"""Version to the number of rights over files that it knows; later ones know 16."""
+"""Number of file access rights by Landlock ABI version; later versions have 16."""
 
 
 @cache

@@ -1,4 +1,4 @@
-"""Which layers hold around a worker, and the level that they make."""
+"""Derives a worker's sandbox level from its active isolation layers."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from vgd_kernel.model.security.confinement import LEVELS, Level, Policy, SandboxError
 
 Layers = Mapping[str, str]
-"""Name of a layer to why it is missing; an empty text when it holds."""
+"""Maps each layer to the reason that it is missing, or to "" if it is active."""
 
 WITHOUT_FORK: Layers = dict.fromkeys(
     ("limits", "Landlock", "seccomp", "bubblewrap"), "it requires Linux"
@@ -28,7 +28,7 @@ def level_of(layers: Layers) -> Level:
 
 
 def refusal(layers: Layers, policy: Policy) -> SandboxError | None:
-    """Return why code must not start with these layers, if it must not."""
+    """Return an error if these layers are below the policy's minimum level."""
     level, least = level_of(layers), max(policy.least_level, "process", key=LEVELS.index)
     if LEVELS.index(level) >= LEVELS.index(least):
         return None

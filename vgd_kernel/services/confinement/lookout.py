@@ -1,9 +1,4 @@
-"""Looking out for what is about to come on a socket, instead of going to sleep.
-
-To wake a process costs more than quick code takes. So each side looks for a moment first, and
-leaves that alone for longer and longer while it does not pay: for slow code, rare messages, and
-where both sides share a core.
-"""
+"""Adaptive busy-polling of a socket."""
 
 from __future__ import annotations
 
@@ -17,17 +12,19 @@ MOST_SKIPPED = 255
 
 
 class Lookout:
-    """Of one socket."""
+    """Busy-polls a socket briefly, because waking a process costs more than fast code takes.
+
+    It backs off exponentially while polling fails: for slow code, rare messages or a shared core.
+    """
 
     def __init__(self, descriptor: int) -> None:
-        """Take the socket's descriptor."""
         poll = posix.poll()
         poll.register(descriptor, posix.POLLIN)
         self._poll = poll.poll
         self._pause = self._skipping = 0
 
     def has_come(self) -> bool:
-        """Return True as soon as there is something to read; False within a moment."""
+        """Return whether the socket becomes readable within the polling period."""
         if self._skipping:
             self._skipping -= 1
             return False

@@ -1,4 +1,4 @@
-"""Looks at a worker from outside, now and then, and says which limit it has passed."""
+"""Samples a sandbox worker's resource usage and reports exceeded limits."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MOST_THREADS = 64
 MOST_FILES = 1000
 
 IDLE_SHARE = 0.1
-"""Share of a core that a worker may use for ever while it has no job and sends nothing."""
+"""Share of a core that a worker may use indefinitely while it has no job and sends nothing."""
 
 LOADING_S, LOADING_CPU_S = 60.0, 10.0
 """What the first job may take at least: it imports libraries and loads models."""
@@ -39,10 +39,9 @@ def beyond_memory(policy: Policy) -> SandboxError:
 
 
 class Meter:
-    """The limits of one worker. A job's time counts from the first look that finds it oldest."""
+    """Checks one worker's limits. A job is timed from the first check at which it is oldest."""
 
     def __init__(self, fork: Fork, policy: Policy) -> None:
-        """Begin to count."""
         self._fork = fork
         self._policy = policy
         self._job = -1
@@ -50,19 +49,19 @@ class Meter:
         self._cpu_before_s = 0.0
 
     def look(self, job: int, *, is_loading: bool, has_sent: bool) -> SandboxError | None:
-        """Return why the worker has to be killed, if it has.
+        """Return the error to kill the worker with, if it exceeded a limit.
 
         Args:
-            job: Its oldest open job; 0 when it has none.
-            is_loading: That is its first one.
-            has_sent: Something came from it since the last look.
+            job: Its oldest open job, or 0.
+            is_loading: Whether that is its first job.
+            has_sent: Whether it sent anything since the last check.
         """
         process, policy, now_s = self._fork.process, self._policy, time.monotonic()
         try:
             with process.oneshot():
                 cpu_s = sum(process.cpu_times()[:2])
                 threads, resident = process.num_threads(), process.memory_info().rss
-        except psutil.Error:  # it has ended, which its socket tells
+        except psutil.Error:  # it has exited, which its socket reports
             cpu_s, threads, resident = self._cpu_before_s, 0, 0
         if job != self._job or (has_sent and not job):
             self._job, self._since_s, self._cpu_before_s = job, now_s, cpu_s

@@ -32,18 +32,17 @@ _LIBRARY_SCALARS = {
     "pandas": ("Period", "Interval", "Timedelta", "NAType", "NaTType"),
 }
 _ABSENT = {name for name in _LIBRARY_SCALARS if find_spec(name) is None}
-"""What the platform lacks; a worker imports this module before it takes on an environment."""
+"""Libraries that the platform lacks; evaluated before a worker activates an environment."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
 class PackedObject:
-    """An object of the environment; other nodes see its text."""
+    """A pickled object from the flow's environment; other nodes see its string form."""
 
     data: bytes
     text: str
 
     def __repr__(self) -> str:
-        """Return the text."""
         return self.text
 
 
@@ -147,12 +146,12 @@ class ColumnCodec(Codec):
 
 
 class OuterCodec(ColumnCodec):
-    """The platform's side."""
+    """The platform's codec, which forwards pickles without loading them."""
 
     packer, unpacker, place = _Forwarder, _Holder, "the flow's Python environment"
 
 
 class InnerCodec(OuterCodec):
-    """The worker's side."""
+    """The worker's codec, which pickles and unpickles arbitrary objects."""
 
     packer, unpacker = _Pickler, _Unpickler

@@ -1,11 +1,11 @@
-"""What passes between the platform and a zygote: numbers, which take few pages to read."""
+"""The zygote's control protocol: fixed-size integers, which touch few memory pages."""
 
 from __future__ import annotations
 
 import struct
 
 ORDER = struct.Struct("<BQQ")
-"""What to do, and two arguments."""
+"""A command and two arguments."""
 
 FORK, REAP = range(2)
 """``FORK`` takes the bytes of memory and of a file, and comes with the two sockets of the worker.

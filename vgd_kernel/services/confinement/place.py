@@ -1,4 +1,4 @@
-"""A confined worker in which a service keeps one thing, and calls functions of its own."""
+"""A sandboxed worker that holds one object for a service."""
 
 from __future__ import annotations
 
@@ -12,12 +12,15 @@ from vgd_kernel.services.confinement.zygotes import Zygote
 
 
 class Place(Supervisor):
-    """Implements `vgd_kernel.model.security.confinement.ConfinedPlace`."""
+    """A sandboxed worker that holds one object for a service and calls functions on it.
+
+    Implements `vgd_kernel.model.security.confinement.ConfinedPlace`.
+    """
 
     def __init__(
         self, zygote: Zygote, policy: Policy, make: Callable[..., Any], arguments: Sequence[Any]
     ) -> None:
-        """Take what makes the thing in each worker."""
+        """``make(*arguments)`` creates the object in each new worker."""
         super().__init__(zygote, policy)
         self._make = {"call": "make", "function": _name(make), "arguments": list(arguments)}
         self._turn = asyncio.Lock()

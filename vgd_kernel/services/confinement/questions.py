@@ -1,4 +1,4 @@
-"""Answers to what a worker asks; the one that every worker may ask is for a connection."""
+"""Replies to a sandbox worker's blocking requests."""
 
 from __future__ import annotations
 
@@ -23,10 +23,9 @@ CONNECT_S = 10.0
 
 
 class Answers:
-    """Answers one question at a time."""
+    """Replies to a worker's blocking requests, one at a time."""
 
     def __init__(self, end: socket.socket, codec: Codec) -> None:
-        """Take the socket on which the worker waits."""
         self._end, self._codec = end, codec
         self._outlet = Outlet(end)
         self._waiting: asyncio.Task[None] | None = None
@@ -46,12 +45,11 @@ class Answers:
         if not isawaitable(value):
             return self._send(value)
         work = asyncio.ensure_future(value)
-        work.add_done_callback(lambda _: work.cancelled() or work.exception())  # nobody may wait
+        work.add_done_callback(lambda _: work.cancelled() or work.exception())  # may be unawaited
         self._waiting = asyncio.ensure_future(self._later(work))
         return None
 
     def close(self) -> None:
-        """Answer no more."""
         self._outlet.close()
         if self._waiting is not None:
             self._waiting.cancel()

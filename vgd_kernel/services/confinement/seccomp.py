@@ -65,7 +65,7 @@ _RULES: dict[str, tuple[int, int, tuple[int, ...], int]] = {
     "sendto": (3, _FAST_OPEN, (0,), _DENY),
     "sendmsg": (2, _FAST_OPEN, (0,), _DENY),
 }
-"""Call to the argument that counts, its mask, the values that pass, and what happens otherwise."""
+"""Maps a system call to the checked argument, its mask, allowed values and fallback action."""
 
 
 def _step(code: int, value: int, if_true: int = 0, if_false: int = 0) -> bytes:
@@ -127,7 +127,7 @@ def _exceptions(column: int, *, executes: bool, connects: bool, serves: bool) ->
 def _filter(
     executes: bool, connects: bool, serves: bool
 ) -> tuple[int, bytes, Any, tuple[int, ...]]:
-    """Return the number of ``seccomp``, its argument, the steps, and where they lack the own id."""
+    """Return the ``seccomp`` call number, its argument, the program, and the PID offsets."""
     program = common_steps()
     if not program:
         raise OSError(errno.ENOSYS, f"there is no filter for {platform.machine()}")
@@ -155,7 +155,7 @@ def prepare() -> None:
 
 
 def restrict(*, executes: bool = False, connects: bool = False, serves: bool = False) -> None:
-    """Install the filter in this process, for good.
+    """Install the filter in this process permanently.
 
     Args:
         executes: It may become another program, such as Node.js; Landlock decides which.

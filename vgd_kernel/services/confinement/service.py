@@ -1,4 +1,4 @@
-"""The service `Sandboxes`."""
+"""The `Sandboxes` service, which runs node code in workers forked from a zygote."""
 
 from __future__ import annotations
 
@@ -35,7 +35,6 @@ class ForkedSandboxes:
     def __init__(
         self, variables: Mapping[str, str] | None = None, *, bubblewrap: bool = True
     ) -> None:
-        """Take the variables of this process, and whether bubblewrap may be used."""
         self._variables = variables or {}
         self._bubblewrap = bubblewrap
         self.current_variables: Callable[[], Mapping[str, str]] = lambda: self._variables
@@ -79,7 +78,7 @@ class ForkedSandboxes:
         return Place(self._zygote(policy, view), replace(policy, confined=True), make, arguments)
 
     async def layers(self) -> Layers:
-        """Return the layers that hold on this machine, as a worker finds them.
+        """Start a worker and return the isolation layers that are active in it.
 
         Raises:
             SandboxError: No worker starts.

@@ -1,8 +1,8 @@
-"""Keeps one worker at its jobs: starts it, kills it at a limit, and starts another.
+"""Supervises a sandbox worker: starts it, kills it at a limit and restarts it.
 
-Jobs are written to the worker as they come, so many may be under way. When it is killed the oldest
-open job fails with the reason, and those behind it go to the next worker. All that a worker sends
-may be forged: what cannot be read or makes no sense ends it.
+Jobs are pipelined, so many may be in flight. If the worker is killed, the oldest open job fails
+with the reason and the rest go to the next worker. Its output is untrusted: an invalid frame kills
+it.
 """
 
 from __future__ import annotations
@@ -35,21 +35,19 @@ _OPENING = 0xFFFFFFFF
 
 
 class Promise:
-    """The `Ticket` of one job that somebody awaits.
+    """An awaitable `Ticket` for one job.
 
     Attributes:
         future: Gets the result, or the error as its result.
     """
 
     def __init__(self) -> None:
-        """Make the future."""
         self.future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
     def resume(self, msg: Any) -> None:
         """Do nothing: no message of the run is behind it."""
 
     def finish(self, msg: Any, outcome: Any) -> None:
-        """Wake who waits."""
         if not self.future.done():
             self.future.set_result(outcome)
 
@@ -69,17 +67,16 @@ def error_of(failure: Mapping[str, Any]) -> FlowError:
 
 
 class Supervisor:
-    """One worker at a time; a subclass says what it loads and which calls it may make.
+    """Runs one worker at a time; subclasses define its first job and its allowed calls.
 
     Attributes:
-        layers: Those around the last worker; empty before the first.
-        fork: The worker, while there is one.
+        layers: The isolation layers of the latest worker; empty before the first.
+        fork: The running worker, if any.
     """
 
     codec_class, is_limited = frames.Codec, True
 
     def __init__(self, zygote: Zygote, policy: Policy) -> None:
-        """Start nothing yet."""
         self.layers: Layers = {}
         self.fork: Fork | None = None
         self._zygote, self._policy = zygote, policy
@@ -92,17 +89,17 @@ class Supervisor:
         self._is_confined = self._is_open = self._is_closed = self._is_idle = False
         self._is_concurrent = self._has_sent = False
 
-    # what subclasses say
+    # hooks for subclasses
 
     def _opening(self) -> dict[str, Any]:
         """Return the first job of a worker."""
         raise NotImplementedError
 
     def _opened(self) -> None:
-        """Hear that the first job has succeeded."""
+        """Handle the success of the first job."""
 
     def _lost(self, error: FlowError, *, was_open: bool, is_told: bool) -> None:
-        """Hear why a worker has ended; ``is_told``: a job has failed with the error."""
+        """Handle a worker's exit; ``is_reported`` means that a job failed with the error."""
 
     def _send(self, msg: Any) -> None:
         """Take the result of a message."""
@@ -114,7 +111,7 @@ class Supervisor:
     # jobs
 
     def _add(self, kind: int, value: dict[str, Any], ticket: Ticket) -> None:
-        """Take a job; it leaves with the next `flush`."""
+        """Queue a job for the next `flush`."""
         number = next(self._numbers) % (_OPENING - 1) + 1
         try:
             frame = self._codec.write(kind, number, value)
@@ -145,7 +142,7 @@ class Supervisor:
         return promise
 
     async def close(self) -> None:
-        """End the worker for good; open jobs fail."""
+        """Stop the worker permanently and fail the open jobs."""
         self._is_closed = True
         error = SandboxError("The sandbox was closed before the code returned.", "refused")
         self._fail(len(self._jobs), error)
@@ -205,7 +202,7 @@ class Supervisor:
         self._look_later(BUSY_LOOK_S)
 
     def _kill(self, verdict: FlowError | None) -> None:
-        """End the worker; without a verdict its exit code says why."""
+        """Kill the worker. Without a ``verdict``, its exit code determines the error."""
         if self.fork is None:
             return
         self.fork.kill()
@@ -306,5 +303,5 @@ class Supervisor:
         return id(response)
 
     def _borrow(self, number: int, request: HttpRequest) -> HttpResponse:
-        # nobody waits for the answer to a request that is forgotten
+        # an unknown request has no client waiting for its response
         return self._responses.get(number) or HttpResponse(request, lambda *_: True)

@@ -1,4 +1,4 @@
-"""Linux's numbers of system calls: on x86-64, and on AArch64, which lacks the older ones."""
+"""Linux system call numbers on x86-64 and on AArch64, which lacks the older calls."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ ALLOWED: Numbers = {
     "geteuid": (107, 175), "getgid": (104, 176), "getegid": (108, 177), "exit": (60, 93),
     "exit_group": (231, 94),
 }  # fmt: skip
-"""What computing, threads and files need; Landlock decides which files."""
+"""Calls needed for computing, threads and files; Landlock restricts the files."""
 
 FATAL: Numbers = {
     "fork": (57, None), "vfork": (58, None), "execve": (59, 221), "execveat": (322, 281),
@@ -48,7 +48,7 @@ FATAL: Numbers = {
     "open_by_handle_at": (304, 265), "userfaultfd": (323, 282), "io_uring_setup": (425, 425),
     "keyctl": (250, 219), "add_key": (248, 217),
 }  # fmt: skip
-"""What no library tries in passing: the caller is killed, so that it does not go unnoticed."""
+"""Calls that no library probes for. They kill the caller, so that attempts are noticed."""
 
 CHECKED: Numbers = {
     "clone": (56, 220), "clone3": (435, 435), "openat2": (437, 437), "kill": (62, 129),
@@ -56,4 +56,4 @@ CHECKED: Numbers = {
     "ioctl": (16, 29), "fcntl": (72, 25), "prctl": (157, 167), "prlimit64": (302, 261),
     "socketpair": (53, 199), "sendto": (44, 206), "sendmsg": (46, 211),
 }  # fmt: skip
-"""Those that `seccomp` has a rule of their own for."""
+"""Calls that have individual rules in the filter."""

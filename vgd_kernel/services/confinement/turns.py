@@ -1,8 +1,7 @@
-"""Turns at the contexts of a run.
+"""A lock that gives sandboxed nodes exclusive turns at a run's context stores.
 
-Trusted handlers run one after the other, so reading a counter and setting it is one step. Confined
-ones run side by side; to keep that promise among them, a node has the contexts to itself from its
-first access until its code returns or awaits.
+Trusted handlers run one at a time, so reading and setting a counter is atomic. Sandboxed handlers
+run in parallel, so a node holds this lock from its first access until its code returns or awaits.
 """
 
 from __future__ import annotations
@@ -14,16 +13,15 @@ LONGEST_S = 1.0
 
 
 class Turns:
-    """Who has the contexts now, and who waits for them."""
+    """A first-come, first-served lock with a time limit for its holder."""
 
     def __init__(self) -> None:
-        """Begin with nobody."""
         self._holder: object = None
         self._waiting: dict[object, asyncio.Future[None]] = {}
         self._timer: asyncio.TimerHandle | None = None
 
     def take(self, node: object) -> asyncio.Future[None] | None:
-        """Return what a node has to await for its turn; None when it has it."""
+        """Return a future to await for the lock, or None if the node now holds it."""
         if self._holder is None or self._holder is node:
             self._holder = node
             return None

@@ -1,4 +1,4 @@
-"""What a worker sees of the machine: the interpreter, its packages and the system's libraries."""
+"""The file system view of a sandbox worker: the interpreter, packages and system libraries."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from functools import cache
 from pathlib import Path
 
 LOADERS = ("/lib64/ld-linux-x86-64.so.2", "/lib/ld-linux-aarch64.so.1")
-"""What must be executable for a program to start."""
+"""The dynamic loaders, which must be executable for a program to start."""
 
 _SYSTEM = (
     "/lib", "/lib64", "/usr/lib", "/usr/lib64", "/usr/local/lib", "/usr/share", "/etc/ld.so.cache",
@@ -21,7 +21,7 @@ _PACKAGE = Path(__file__).parents[2]
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """What the workers of one zygote have in common.
+    """The configuration that all workers of one zygote share.
 
     Attributes:
         modules: Imported before they are forked.
@@ -59,7 +59,7 @@ class View:
 
 
 def import_path() -> list[str]:
-    """Return where workers find modules: not in the folders of people, which they cannot read."""
+    """Return a worker's ``sys.path``, without user folders, which it cannot read."""
     return [*_installed(), str(_PACKAGE.parent)]
 
 

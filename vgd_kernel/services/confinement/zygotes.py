@@ -1,4 +1,4 @@
-"""The zygotes of this process, one for each view. Every call here blocks, so use a thread."""
+"""Starts and controls the zygote processes, one per view. All calls block, so use a thread."""
 
 from __future__ import annotations
 
@@ -48,14 +48,14 @@ _INHERITED = ("TZ", "LD_LIBRARY_PATH")
 
 @dataclass(frozen=True, slots=True)
 class Fork:
-    """A worker that has been started.
+    """A started worker.
 
     Attributes:
-        process: It; its id stays its own until `end`.
-        scratch: Its folder.
-        channel: For frames in both directions.
-        answers: For answers to its questions.
-        unwrapped: Why it is not inside bubblewrap; empty when it is.
+        process: The process; its PID is not reused before `end`.
+        scratch: Its scratch folder.
+        channel: The socket for frames in both directions.
+        answers: The socket for replies to its requests.
+        unwrapped: Why it is not inside bubblewrap; empty if it is.
         zygote: Its parent.
     """
 
@@ -87,10 +87,9 @@ class Fork:
 
 
 class Zygote:
-    """Starts its process when a worker is needed, and again after that has ended."""
+    """A handle on a zygote process, which is started or restarted on demand."""
 
     def __init__(self, view: View, variables: Mapping[str, str]) -> None:
-        """Take what its workers see, and the variables of this process."""
         self._view = view
         self._variables = _VARIABLES | {n: variables[n] for n in _INHERITED if n in variables}
         if view.is_trusted:

@@ -1,4 +1,4 @@
-"""Context stores that outlive a run: files as Node-RED's, an SQLite file, kept state."""
+"""Persistent context stores (Node-RED's JSON files, SQLite) and saved run state."""
 
 from vgd_kernel.services.contexts.config import ContextSettings, ContextStoreSettings
 from vgd_kernel.services.contexts.keeping import FileKeeper, StateKeeper

@@ -84,14 +84,10 @@ class ContextSettings(BaseModel):
         return stores
 
     def kept_stores(self, *, replicated: bool = False) -> dict[str, bool]:
-        """Return the store names of a deployment, the default first, and whether each is kept.
+        """Map a deployment's store names, default first, to whether each is persistent.
 
-        A deployment moves between workers, so the server keeps its stores, in whichever module
-        they are set to be, but for those that are set to be in memory.
-
-        Args:
-            replicated: The flow has asked for that store
-                (`vgd_kernel.model.runtime.context_stores`).
+        A deployment moves between workers, so the server persists every store that is not set to
+        ``memory``. ``replicated`` adds that store (`vgd_kernel.model.runtime.context_stores`).
         """
         names = dict.fromkeys((self.default_store or "default", *self.context_stores))
         stores = {

@@ -1,9 +1,8 @@
-"""Values as bytes and back without loss: MessagePack, with what it lacks as extensions.
+"""Lossless encoding of context values as MessagePack with extension types.
 
-Kept are None, booleans, integers of any size, floats (NaN and infinities included), texts (lone
-halves of characters included), bytes, dates and times, UNDEFINED, and lists, tuples, sets and
-dicts of them, dicts with any such key. Everything else (sockets, tables, what contains itself)
-has no bytes. Nothing that is read can run code.
+Supported are None, booleans, integers of any size, floats (including NaN and infinities), strings
+(including lone surrogates), bytes, dates and times, UNDEFINED, and lists, tuples, sets and dicts of
+these, with any such key. Sockets, tables and cyclic values are not. Decoding never runs code.
 """
 
 from __future__ import annotations
@@ -23,10 +22,10 @@ _INTEGER, _TUPLE, _SET, _FROZEN_SET, _DATETIME, _DATE, _TIME, _DELTA, _UNDEFINED
 
 
 def encode(value: Any) -> bytes:
-    """Return a value as bytes.
+    """Encode a value.
 
     Raises:
-        ValueError: It has no bytes; says which type, or that it contains itself.
+        ValueError: The value has an unsupported type or contains itself.
     """
     import msgpack
 
@@ -58,14 +57,10 @@ def decode(data: bytes) -> Any:
 
 
 def extend(value: Any, encode: Encode = encode) -> Any:
-    """Return the extension for what MessagePack lacks.
-
-    Args:
-        value: No list, no dict, no text.
-        encode: Writes what is in it.
+    """Return the MessagePack extension for a value, using ``encode`` for its contents.
 
     Raises:
-        TypeError: It has no bytes.
+        TypeError: The type is not supported.
     """
     import msgpack
 
@@ -102,7 +97,7 @@ def _delta(value: datetime.timedelta, encode: Encode) -> bytes:
 
 
 _BASES: tuple[type[Any], ...] = (str, int, float, dict, list, bytes)
-"""What is kept of subclasses, such as a NumPy float or an enumeration."""
+"""Base types that subclasses, such as NumPy floats and enumerations, are stored as."""
 
 _WRITERS: dict[type, tuple[int, Callable[[Any, Encode], bytes]]] = {
     int: (_INTEGER, _integer),
@@ -130,15 +125,10 @@ _READERS: dict[int, Callable[[bytes, Decode], Any]] = {
 
 
 def restore(code: int, data: bytes, decode: Decode = decode) -> Any:
-    """Return the value of an extension.
-
-    Args:
-        code: Its kind.
-        data: What `extend` wrote.
-        decode: Reads what is in it.
+    """Decode an extension that `extend` wrote, using ``decode`` for its contents.
 
     Raises:
-        ValueError: There is no such kind.
+        ValueError: The code is unknown.
     """
     read = _READERS.get(code)
     if read is None:
@@ -154,7 +144,7 @@ def _encode_halves(value: Any) -> bytes:
 
 
 def without_halves(value: Any) -> Any:
-    """Return a value with texts that are no UTF-8 (lone surrogates) as extensions."""
+    """Return a value with strings that contain lone surrogates replaced by extensions."""
     import msgpack
 
     if isinstance(value, str):

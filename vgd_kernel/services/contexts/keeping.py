@@ -1,4 +1,4 @@
-"""Keeps the states and contexts of a run: what changed is written every interval.
+"""Persists a run's node state and contexts by writing changes at an interval.
 
 A killed process loses what changed since the last write; a run that stops loses nothing.
 In a run whose sources expect acknowledgements, each write is a checkpoint, and sources are
@@ -40,16 +40,16 @@ from vgd_kernel.system.tasks import cancel_and_wait
 logger = logging.getLogger(__name__)
 
 IDLE_SHARE = 20
-"""A look waits this many times as long as the last one took: at most 5 % of a core."""
+"""The next scan waits this many times the last one's duration: at most 5 % of a core."""
 
 HELD_S = 0.2
 """A deployment stores the messages that nodes hold this soon, whatever its sources are."""
 
 HELD_SHARE = 10
-"""It waits at least this many times as long as the last such write took, the disk included."""
+"""Those writes are spaced by this many times the last one's duration, including disk time."""
 
 QUIET_TURNS = 20
-"""Turns of the loop that a checkpoint waits for an empty queue, which it need not store."""
+"""Loop iterations that a checkpoint waits for an empty queue, which it need not store."""
 
 SENT_LIMIT_S = 2.0
 """Longest wait until messages to other workers are safe; the checkpoint is then tried again."""
@@ -61,19 +61,19 @@ RETRY_S = 0.5
 """Pause after a checkpoint that could not be written."""
 
 CLEARLY = 2
-"""A value that is this many times too long is not encoded to its end to learn how long it is."""
+"""A value that exceeds the size limit by this factor is rejected without being fully encoded."""
 
 Batch = Mapping[Key, bytes | None]
 Write = Callable[[Batch], Awaitable[None]]
 
 
 LOOKED_AT = 16
-"""Parts of a container that are looked at; the others count as their average."""
+"""Number of container items sampled to estimate its size."""
 
 CONTAINERS = (list, tuple, dict, set, frozenset)
 
 DEEPEST = 8
-"""What lies deeper counts as one byte."""
+"""Values nested deeper than this count as one byte."""
 
 _FLOAT_BYTES = 9
 """As MessagePack writes one."""
@@ -84,10 +84,10 @@ def _warn(text: str) -> None:
 
 
 class StateKeeper:
-    """Hands what changed to a writer. All calls on the loop of the run.
+    """Passes a run's state changes to a writer. Call it only on the run's event loop.
 
     Attributes:
-        snapshot: What was kept before; None when there was nothing.
+        snapshot: The previously saved state, or None.
     """
 
     def __init__(
@@ -104,20 +104,20 @@ class StateKeeper:
         can_store: Callable[[], bool] = lambda: True,
         encode_piece: Callable[[Any], bytes] | None = None,
     ) -> None:
-        """Begin with what is kept.
+        """Start from the saved state.
 
         Args:
-            kept: What is kept already.
-            write: Keeps a batch, None where a value is no more; raises OSError or sqlite3.Error
-                when it cannot, then the values come again.
-            interval_s: Time between two writes.
-            volatile: Names of context stores that are not kept.
-            tell: Gets a sentence for each value that cannot be kept.
-            snapshot: What `read_kept` made of the values, where that was done before.
-            committed: Waits until all that was written is safe, where ``write`` does not.
-            stored: Tells, after a short wait at most, whether all that was written survives a
-                crash; needed where ``write`` does not ensure that.
-            can_store: Tells whether a write could be made safe now.
+            kept: The values that are already saved.
+            write: Saves a batch, in which None deletes a value. If it raises OSError or
+                sqlite3.Error, the values are retried.
+            interval_s: Time between writes.
+            volatile: Names of context stores that are not saved.
+            tell: Receives a warning for each value that cannot be saved.
+            snapshot: The result of `read_kept`, if already computed.
+            committed: Waits until all writes are durable, if ``write`` does not.
+            stored: Returns, after at most a short wait, whether all writes are durable; needed if
+                ``write`` does not ensure that.
+            can_store: Returns whether a write could be made durable now.
             encode_piece: See `ChangeTracker`.
         """
         self._kept = kept
@@ -145,16 +145,16 @@ class StateKeeper:
 
     @property
     def commits(self) -> bool:
-        """Whether the run has the store ``replicated``, whose writers wait for us."""
+        """Whether the run has the ``replicated`` store, whose writers wait for commits."""
         return self._store is not None
 
     @property
     def has_checkpoints(self) -> bool:
-        """Whether sources wait for what is written."""
+        """Whether sources are acknowledged only after a write."""
         return self._custody is not None and self._custody.is_on
 
     def begin(self, contexts: Contexts) -> None:
-        """Look at these from now on."""
+        """Start tracking changes in these contexts."""
         self._contexts = contexts
         self._ledger = self._open(contexts, self._kept)
         self._kept = {}
@@ -260,10 +260,9 @@ class StateKeeper:
         return is_sent.is_set()
 
     async def flush(self, *, whole: bool = False) -> float:
-        """Write what changed; return the seconds that finding it took of the loop.
+        """Write the changes, and return the seconds of loop time spent finding them.
 
-        Args:
-            whole: Look at everything, changed in whichever way.
+        With ``whole``, scan all values, which also finds in-place changes.
         """
         async with self._lock:
             if self._ledger is None:
@@ -279,7 +278,7 @@ class StateKeeper:
             return took_s
 
     async def flush_state(self, node: str, names: Iterable[str]) -> None:
-        """Write what changed of some values of a node's state."""
+        """Write the changes to the named values of a node's state."""
         await asyncio.shield(self._flush_state(node, names))  # a write is never left half done
 
     async def _flush_state(self, node: str, names: Iterable[str]) -> None:
@@ -308,7 +307,7 @@ class StateKeeper:
             return refusals
 
     async def begin_anew(self, is_needed: Callable[[], bool] = lambda: True) -> None:
-        """Write everything, as if nothing was kept; ``is_needed`` is asked between two writes."""
+        """Rewrite all values from scratch; ``is_needed`` is checked between writes."""
         async with self._lock:
             if is_needed() and self._contexts is not None:
                 self._ledger = self._open(self._contexts, {})
@@ -323,7 +322,7 @@ class StateKeeper:
         return [] if self._ledger is None else self._ledger.unsaved()
 
     async def everything(self) -> dict[Key, bytes]:
-        """Return all that is there now."""
+        """Return all current values, encoded."""
         async with self._lock:
             if self._contexts is None:
                 return {}
@@ -345,7 +344,7 @@ class StateKeeper:
             self._failing = False
 
     async def end(self) -> None:
-        """Write what changed, in whichever way, for the last time."""
+        """Stop the timers and write all remaining changes."""
         if self._store is not None:
             self._store.close()
         if self._timer is not None:
@@ -364,7 +363,7 @@ class StateKeeper:
 
 
 async def _changes(ledger: ChangeTracker, *, whole: bool) -> tuple[dict[Key, bytes | None], float]:
-    """Return what changed, and the seconds that this took of the loop, a few at a time."""
+    """Return the changes and the loop time spent, yielding to the loop periodically."""
     batch: dict[Key, bytes | None] = {}
     took_s, begun_s, size = 0.0, time.perf_counter(), 0
     for key, data in ledger.changes(whole=whole):
@@ -388,17 +387,13 @@ def _encode(value: Any) -> bytes:
 
 
 class FileKeeper(StateKeeper):
-    """Keeps the state in an SQLite file of its own."""
+    """Saves the state in a dedicated SQLite file."""
 
     def __init__(self, path: Path, *, interval_s: float = 1.0) -> None:
-        """Open the file, made when it is not there; blocks.
-
-        Args:
-            path: The file, or a folder that gets a ``state.sqlite``.
-            interval_s: Time between two writes.
+        """Open or create the file; a folder gets a ``state.sqlite``. Blocks.
 
         Raises:
-            PlatformError: It is something else, cannot be used, or keeps the state of another run.
+            PlatformError: The file is invalid, inaccessible or in use by another run.
         """
         file = state_file(path)
         self._file = ValueFile(file)
@@ -429,10 +424,10 @@ def state_file(path: Path) -> Path:
 
 
 def read_kept(kept: Mapping[Key, bytes]) -> Mapping[str, Any] | None:
-    """Return kept values in the form of `Run.snapshot`; None when there are none.
+    """Decode saved values into the form of `Run.snapshot`; None if there are none.
 
-    Much is read in a thread, so that other flows have their turns; the digests, which a ledger
-    begins with, are computed here, too, since bytes remember theirs.
+    Large states are read in a thread so that other flows keep running. The hashes that the change
+    tracker needs are also computed here, since bytes objects cache them.
     """
     values = {}
     for key, data in kept.items():
@@ -451,15 +446,13 @@ def _decoded(key: Key, data: bytes) -> tuple[Any, ...]:
         return ()
 
 
-# Tells that a value is far too long to be kept, without encoding all of it.
-#
-# Encoding hundreds of megabytes holds up every thread of the process for seconds, and so the other
-# flows of a worker, and its pulse. Here some parts are looked at, and only if those are long,
-# pieces are encoded until the limit is passed.
+# Size estimation. Encoding hundreds of megabytes blocks every thread for seconds, including the
+# worker's other flows and its heartbeat. So a few items are sampled, and only if those are large
+# are chunks encoded until the limit is exceeded.
 
 
 def rough_size(value: Any, looked_at: int = LOOKED_AT, depth: int = DEEPEST) -> int:
-    """Return about how many bytes a value takes, by some of its parts."""
+    """Estimate a value's encoded size in bytes by sampling its items."""
     if isinstance(value, (str, bytes, bytearray)):
         return 1 + len(value)
     if not isinstance(value, CONTAINERS) or not value or not depth:
@@ -472,10 +465,10 @@ def rough_size(value: Any, looked_at: int = LOOKED_AT, depth: int = DEEPEST) -> 
 
 
 def exceeds(value: Any, most: int, encode: Callable[[Any], bytes]) -> bool:
-    """Tell whether a value takes more than so many bytes.
+    """Return whether a value's encoded size exceeds a limit in bytes.
 
     Raises:
-        ValueError: A part has no bytes.
+        ValueError: A part cannot be encoded.
     """
     return rough_size(value) > most and _measure(value, most, encode) > most
 
@@ -490,7 +483,7 @@ def _measure(value: Any, most: int, encode: Callable[[Any], bytes]) -> int:
     items = iter(value.items()) if isinstance(value, dict) else iter(value)
     whole = dict if isinstance(value, dict) else list
     while size <= most and (piece := whole(islice(items, count))):
-        # one item is no smaller piece: its parts are
+        # a chunk of one item is no smaller, so split the item
         pieces = [piece] if count > 1 else [part for item in _items(piece) for part in item]
         size += sum(_measure(each, most - size, encode) for each in pieces)
     return size

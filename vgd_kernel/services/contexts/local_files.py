@@ -1,8 +1,8 @@
-"""Node-RED's context store ``localfilesystem``: JSON files in a folder, one per scope.
+"""Node-RED's ``localfilesystem`` context store: one JSON file per scope.
 
-The folder is ``DIR/BASE`` with ``global/global.json``, ``FLOW/flow.json`` and ``FLOW/NODE.json``;
-what Node-RED wrote is read here and the reverse. A file is written beside its place and moved
-there, so that it is whole at any time. Source: Node-RED, ``context/localfilesystem.js``.
+The folder is ``DIR/BASE`` with ``global/global.json``, ``FLOW/flow.json`` and ``FLOW/NODE.json``.
+The files are interchangeable with Node-RED's (``context/localfilesystem.js``) and are written
+atomically.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _Stamp = tuple[int, int, int]
 
 
 class LocalFiles:
-    """One named store in files. Made in a thread (it reads), used on one loop.
+    """A context store in JSON files. Create it in a thread, then use it on one loop.
 
     Attributes:
         values: Scope to its values.
@@ -37,16 +37,13 @@ class LocalFiles:
     """
 
     def __init__(self, folder: Path, *, cache: bool = True, flush_interval_s: float = 30.0) -> None:
-        """Read what is there.
+        """Create the folder if needed, and load its files.
 
-        Args:
-            folder: Where the files lie, made when it is not there.
-            cache: Take what was read at the start for true; else every access looks whether
-                the file was changed meanwhile, and every change is written at once.
-            flush_interval_s: Time from a change to its write, with ``cache``.
+        Without ``cache``, every access checks the file for external changes, and changes are
+        written immediately instead of after ``flush_interval_s``.
 
         Raises:
-            PlatformError: The folder cannot be made or read.
+            PlatformError: The folder cannot be created or read.
         """
         self.synchronize: Callable[[ScopeId], None] = lambda scope: None
         self._folder = folder
@@ -113,7 +110,7 @@ class LocalFiles:
         return read_text(data.decode(marked_encoding(data) or "utf-8", "surrogatepass"))
 
     def _refresh(self, scope: ScopeId) -> None:
-        """Read the file if it was changed; while it is none, the values of before hold."""
+        """Reload the file if it changed; keep the old values while it is invalid."""
         path = self._path(scope)
         if self._writer.dirty(scope) or file_stamp(path) == self._stamps.get(scope):
             return
@@ -182,9 +179,8 @@ def _free_name(path: Path) -> Path:
     )
 
 
-# The text of a context file, as Node-RED writes it: JSON, four spaces, Buffers as lists.
-#
-# What contains itself is left out at the second place, as Node-RED does.
+# Node-RED's file format: JSON indented by four spaces, Buffers as lists, circular references
+# dropped.
 
 
 def write_text(values: Mapping[Any, Any]) -> tuple[str, bool]:

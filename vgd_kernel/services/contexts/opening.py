@@ -1,4 +1,4 @@
-"""From settings to the context stores of a run."""
+"""Opens the context stores that the settings define."""
 
 from __future__ import annotations
 
@@ -25,20 +25,15 @@ class ContextStores:
     """
 
     def __init__(self, backends: Mapping[str, Backend | None], default: str) -> None:
-        """Own the backends."""
         self.backends = dict(backends)
         self.default = default
 
     @classmethod
     async def open(cls, settings: ContextSettings, folder: Path) -> ContextStores:
-        """Open the stores of the settings, in a thread.
-
-        Args:
-            settings: Which stores.
-            folder: Where those lie that name no folder.
+        """Open the stores in a thread; ``folder`` is the default location.
 
         Raises:
-            PlatformError: What a store keeps cannot be read.
+            PlatformError: A store's data cannot be read.
         """
         return await asyncio.to_thread(_open, settings, folder)
 

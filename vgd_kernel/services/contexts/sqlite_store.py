@@ -1,4 +1,4 @@
-"""A context store in an SQLite file: values without loss, key by key."""
+"""A context store that saves values losslessly in SQLite, one row per key."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ logger = logging.getLogger(__name__)
 
 
 class SqliteStore:
-    """One named store in a file. Made in a thread (it reads), used on one loop.
+    """A context store in an SQLite file. Create it in a thread, then use it on one loop.
 
     Attributes:
         values: Scope to its values.

@@ -33,10 +33,10 @@ class ValueFile:
     """An open file of values. All calls block; on a loop they go through a thread."""
 
     def __init__(self, path: Path) -> None:
-        """Open the file, make it when it is not there.
+        """Open or create the file.
 
         Raises:
-            PlatformError: It is something else, or cannot be used.
+            PlatformError: The file is invalid or inaccessible.
         """
         self._database = Database(path, _MIGRATIONS)
 
@@ -65,7 +65,7 @@ class ValueFile:
 
 
 def _bytes(text: str) -> bytes:
-    """Return a text as bytes; keys may hold lone halves of characters, as in JavaScript."""
+    """Encode a string, allowing lone surrogates as JavaScript does."""
     return text.encode("utf-8", "surrogatepass")
 
 

@@ -1,8 +1,7 @@
-"""Writes what changed later, in a thread, so that no node waits for a disk.
+"""A write-behind buffer, so that nodes never wait for the disk.
 
-A key is marked when its value changes; after the interval the values of all marked keys are turned
-into bytes on the loop (one after the other, so that each is whole) and written in a thread. What
-cannot be written stays marked and is tried again.
+A key is marked when its value changes. After the interval, the marked values are encoded on the
+loop, so that each is consistent, and written in a thread. Failed keys stay marked and are retried.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ from vgd_kernel.model.errors import PlatformError
 logger = logging.getLogger(__name__)
 
 LONGEST_TURN_S = 0.005
-"""Time that encoding takes of the loop at once; then flows have a turn."""
+"""Maximum time that encoding blocks the loop before yielding to flows."""
 
 RETRY_S = 5.0
 """Pause after a write that failed; a full disk does not get better sooner."""
@@ -31,7 +30,7 @@ Write = Callable[[Mapping[KeyT, bytes | None]], None]
 
 
 class WriteBehind(Generic[KeyT]):
-    """Keys whose values are to be written. All calls on one loop."""
+    """Tracks changed keys and writes them in batches. Call it on one event loop."""
 
     def __init__(
         self,
@@ -41,13 +40,13 @@ class WriteBehind(Generic[KeyT]):
         *,
         interval_s: float,
     ) -> None:
-        """Write nothing yet.
+        """Configure the buffer.
 
         Args:
-            what: What is written, for the log.
-            encode: Returns the bytes of a key, None when it is to be deleted; raises ValueError
-                when its value has none, then what was written before stays.
-            write: Writes a batch; raises OSError or sqlite3.Error when it cannot.
+            what: A description of the target, for the log.
+            encode: Returns a key's bytes, or None to delete it. If it raises ValueError, the
+                previously written value stays.
+            write: Writes a batch; raises OSError or sqlite3.Error on failure.
             interval_s: Time from the first mark to the write.
         """
         self._what = what
@@ -62,13 +61,13 @@ class WriteBehind(Generic[KeyT]):
         self._failing = False
 
     def mark(self, key: KeyT) -> None:
-        """Take note that the value of a key is to be written."""
+        """Schedule a key's value to be written."""
         self._marked[key] = None
         if self._timer is None:
             self._arm(self._interval_s)
 
     def dirty(self, key: KeyT) -> bool:
-        """Tell whether the value of a key is not written yet."""
+        """Return whether a key has an unwritten change."""
         return key in self._marked or key in self._writing
 
     def _arm(self, delay_s: float) -> None:
@@ -136,7 +135,7 @@ class WriteBehind(Generic[KeyT]):
 
 
 def told(error: Exception) -> str:
-    """Return why something could not be written, what was expected, and what to do."""
+    """Return the cause of a write failure, with advice."""
     if isinstance(error, PlatformError):
         return str(error)
     return f"{error}. Free some disk space, or correct the permissions."

@@ -1,4 +1,4 @@
-"""What all flows share of the platform's settings."""
+"""Settings that apply to all flows."""
 
 from vgd_kernel.services.flows.config import FlowSettings
 

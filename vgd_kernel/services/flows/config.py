@@ -10,7 +10,7 @@ from vgd_kernel.model.services import FlowLimits
 
 
 class FlowSettings(BaseModel):
-    """What nodes may keep, and where their files lie."""
+    """Buffer limits, file locations and code permissions for all flows."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 

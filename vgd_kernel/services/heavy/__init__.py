@@ -1,1 +1,1 @@
-"""Work of nodes beside the loop: in threads, in processes, on a Dask cluster."""
+"""Runs node code off the event loop: in threads, in processes or on a Dask cluster."""

@@ -1,7 +1,7 @@
-"""A process that works for nodes: ``python -m vgd_kernel.services.heavy.child``.
+"""The entry point of a pool subprocess: ``python -m vgd_kernel.services.heavy.child``.
 
-Requests come over its standard input, answers leave by its standard output; what the work prints
-goes to standard error. It ends with the process that started it, whatever it is doing.
+Requests arrive on stdin and responses leave on stdout; printed output goes to stderr. It exits with
+its parent, even while busy.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from vgd_kernel.system.signals import INTERRUPT, handle_signal
 
 
 def main() -> None:
-    """Do one piece of work after the other."""
+    """Handle requests one at a time."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl+C is for the process that started it
     handle_signal(INTERRUPT, signal.default_int_handler)
     requests, answers = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
@@ -40,7 +40,7 @@ def _listen(requests: IO[bytes], waiting: SimpleQueue[Parts]) -> None:
     with contextlib.suppress(EOFError, OSError):
         while True:
             waiting.put(read(requests))
-    os._exit(0)  # nobody waits for the answer
+    os._exit(0)  # the parent is gone
 
 
 def _answer(request: Parts) -> Parts:

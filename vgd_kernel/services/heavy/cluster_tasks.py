@@ -1,12 +1,12 @@
-"""Work of nodes as tasks of a Dask cluster.
+"""Runs node code as tasks on a Dask cluster.
 
-The cluster is that of `VGD_TASKS`, where it is set. Else it is on a worker the one that the worker
-belongs to, elsewhere the one of the client that is there (`distributed.get_client`), or of
-`VGD_SCHEDULER`. Workers that take such tasks have VisualGridDev installed.
+The cluster is `VGD_TASKS` if set. Otherwise a worker uses its own cluster, and other processes use
+the current client (`distributed.get_client`) or `VGD_SCHEDULER`. Dask workers need VisualGridDev
+installed.
 
-Where connections have roles (`vgd_kernel.services.security.dask_roles`), a worker's certificate
-cannot send tasks. A worker whose flows may do so gets a second identity, one of a client
-(`VGD_CLIENT_IDENTITY`): a choice of whoever runs it, since a client runs code on every worker.
+If connections have roles (`vgd_kernel.services.security.dask_roles`), a worker's certificate cannot
+submit tasks. Its operator can give it a client identity too (`VGD_CLIENT_IDENTITY`), which lets its
+flows run code on every worker.
 """
 
 from __future__ import annotations
@@ -30,26 +30,26 @@ if TYPE_CHECKING:
     from vgd_kernel.services.heavy.pickling import Packed
 
 APART_BYTES = 1_000_000
-"""Larger values go to a worker by themselves, not with the task through the scheduler."""
+"""Larger values are scattered to a worker instead of being embedded in the task."""
 
 PATIENCE_S = 3.0
-"""A task that has not ended by then may wait for a worker with its resources."""
+"""Time to wait for a worker with the required labels or resources before reporting it."""
 
 CONNECT_LIMIT_S = 5.0
-"""A cluster that does not answer for so long is an error of the message."""
+"""Connection timeout, after which the message fails."""
 
 REACH_LIMIT_S = 2.0
-"""A worker that does not answer for so long is reached by the scheduler alone."""
+"""Timeout for probing a direct connection to a worker."""
 
 _REACHING: WeakKeyDictionary[Any, bool] = WeakKeyDictionary()
-"""Clients to whether they reach the workers of their cluster, and not the scheduler alone."""
+"""Whether each client can connect directly to its cluster's workers."""
 
 _IDENTITY_FRESH_S = 1.0
 _IDENTITIES: WeakKeyDictionary[Any, tuple[float, Any]] = WeakKeyDictionary()
 """By client: when its scheduler was last asked for its workers, and the answer."""
 
 _WITHOUT_ARROW: WeakSet[Any] = WeakSet()
-"""Clients of clusters in which a worker has no pyarrow: it said so when a table came."""
+"""Clients whose cluster has a worker that reported missing pyarrow."""
 
 
 class NoClusterError(PlatformError):
@@ -57,18 +57,18 @@ class NoClusterError(PlatformError):
 
 
 class ClusterTasks:
-    """Sends work to a cluster, for the loops of any thread."""
+    """Submits tasks to a Dask cluster; usable from any thread's event loop."""
 
     def __init__(
         self, find: Callable[[], str], identity: Path, *, security: Any = None, own: bool = False
     ) -> None:
-        """Prepare; a client is made for the first message.
+        """Configure the connection, which opens on the first message.
 
         Args:
-            find: Returns the address of the scheduler, empty when there is none.
-            identity: Folder of the identity for clusters with TLS.
-            security: A `distributed.Security` in its place.
-            own: The cluster that ``find`` names comes before a client that is there.
+            find: Returns the scheduler's address, or an empty string.
+            identity: The identity folder for clusters with TLS.
+            security: A `distributed.Security` to use instead of ``identity``.
+            own: Prefer the cluster from ``find`` to an existing client.
         """
         self._find = find
         self._identity = identity
@@ -76,7 +76,7 @@ class ClusterTasks:
         self._own = own
         self._lock = threading.Lock()
         self._users = 0
-        # one thread connects, for all: a cluster that does not answer keeps nobody else waiting
+        # one dedicated thread connects, so an unresponsive cluster blocks no other work
         self._connector: ThreadPoolExecutor | None = None
         self._client: Any = None
         self._address = ""
@@ -84,20 +84,20 @@ class ClusterTasks:
         self._failed_s = 0.0
 
     def of(self, find: Callable[[], str], security: Any) -> ClusterTasks:
-        """Return the same for the cluster that a worker belongs to, unless one is named for all."""
+        """Return an instance for a worker's own cluster, unless one is configured globally."""
         return (
             self if self._own else ClusterTasks(find, self._identity, security=security, own=True)
         )
 
     def open(self) -> None:
-        """Take note of one more node that works here."""
+        """Register a node as a user of the connection."""
         with self._lock:
             self._users += 1
             if self._connector is None:
                 self._connector = ThreadPoolExecutor(1, thread_name_prefix="vgd-dask")
 
     async def release(self) -> None:
-        """Take note that a node has stopped; after the last one our client is closed."""
+        """Unregister a node, and close the client after the last one."""
         with self._lock:
             self._users -= 1
             if self._users:
@@ -129,22 +129,21 @@ class ClusterTasks:
         workers: Sequence[str] = (),
         hear: Callable[[Any], None] | None = None,
     ) -> Any:
-        """Do a packed piece of work as a task; cancelled, the task is cancelled.
+        """Run a pickled function as a task. Canceling the call cancels the task.
 
         Args:
-            work: The packed function.
-            resources: What the task takes of its worker.
-            name: Begins the key of the task, so that Dask's dashboard shows whose it is.
-            tell: Told on this loop when no worker has these resources, so that the task waits.
-            value: What the function gets.
-            labels: Of the worker that does it; None: any one.
-            workers: Names of those that may do it, in place of ``labels``.
-            hear: Gets on this loop what the task logs as events under its own key.
+            work: The pickled function.
+            resources: The worker resources that the task needs.
+            name: The prefix of the task's key, shown in Dask's dashboard.
+            tell: Called on this loop with a warning if no worker has the resources.
+            value: The function's argument.
+            labels: Labels that the worker must have.
+            workers: Names of the allowed workers, instead of ``labels``.
+            hear: Called on this loop with each event that the task logs under its key.
 
         Raises:
-            PlatformError: There is no cluster, or none of its workers has the labels, or it lost
-                the task.
-            Exception: Whatever the work raises.
+            PlatformError: There is no cluster or matching worker, or the task was lost.
+            Exception: Whatever the function raises.
         """
         client = await self.client()
         loop = asyncio.get_running_loop()
@@ -167,7 +166,7 @@ class ClusterTasks:
         )
 
     def _connected(self, asked_s: float) -> Any:
-        """Return the client of the cluster, for a message that has asked at a time."""
+        """Return a connected client for a request that was made at the given time."""
         from vgd_kernel.services.cluster.dask_import import import_distributed
 
         distributed = import_distributed(scope=patches.runs)
@@ -269,7 +268,7 @@ async def _submitted(
     where: Mapping[str, Any],
     tell: Callable[[str], None],
 ) -> Any:
-    """Return the result of a task, whatever it is."""
+    """Submit a task and return its unpacked result."""
     from distributed.sizeof import sizeof
 
     from vgd_kernel.services.heavy.task import perform_task
@@ -298,10 +297,10 @@ async def _submitted(
 
 
 async def _reaches_workers(client: Any) -> bool:
-    """Tell whether values can go to workers and back without the scheduler.
+    """Return whether values can be transferred directly to and from workers.
 
-    That may be the server's own process, which would hold and copy them. Behind a gateway, or in
-    a network of their own, workers are not reached; then the scheduler hands everything on.
+    That spares the scheduler, which may be the server's process, from copying them. Workers behind
+    a gateway or in a private network are reachable only through the scheduler.
     """
     if client not in _REACHING:
         workers = (await client.scheduler.identity())["workers"]
@@ -318,7 +317,7 @@ async def _reaches_workers(client: Any) -> bool:
 async def _heard(
     client: Any, key: str, hear: Callable[[Any], None], task: Coroutine[Any, Any, Any]
 ) -> Any:
-    """Run a task and hand on what it logs."""
+    """Await a task while forwarding the events that it logs."""
     client.subscribe_topic(key, lambda event: hear(event[1]))
     try:
         return await task
@@ -378,7 +377,7 @@ async def _labelled(client: Any, labels: Mapping[str, str]) -> list[str]:
 async def _look_for_worker(
     client: Any, resources: Mapping[str, float], tell: Callable[[str], None]
 ) -> None:
-    """Tell after a while when no worker can ever take a task; Dask lets it wait."""
+    """Warn after a delay if no worker has a task's resources; Dask would wait silently."""
     await asyncio.sleep(PATIENCE_S)
     workers = (await client.scheduler.identity())["workers"].values()
     offers = [worker.get("resources", {}) for worker in workers]

@@ -1,8 +1,8 @@
-"""A Dask cluster of one's own, by dask-gateway.
+"""Connects to a user's personal Dask cluster through Dask Gateway.
 
-Who somebody is, the gateway is told as Dask's configuration says (``gateway.auth``), in a
-JupyterHub by a token of the hub. Everybody sees only their clusters. One that runs is used; it goes
-on when we leave, for other processes of the person, until the gateway ends it (``idle_timeout``).
+Authentication follows Dask's ``gateway.auth`` setting, which is a hub token in JupyterHub. Users
+see only their own clusters. A running cluster is reused, and keeps running for the user's other
+processes until the gateway's ``idle_timeout``.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.system.patches import isolate_tls_errors
 
 MARK = "gateway+"
-"""Begin of the address of a gateway, where that of a scheduler might stand."""
+"""The prefix that distinguishes a gateway address from a scheduler address."""
 
 
 def connect(address: str) -> Any:
-    """Return a client (``distributed.Client``) of the person's cluster, which may be started.
+    """Return a ``distributed.Client`` for the user's cluster, starting one if needed.
 
     Args:
         address: ``gateway+http://HOST:PORT``.
@@ -60,7 +60,7 @@ def connect(address: str) -> Any:
 
 
 def leave(client: Any) -> None:
-    """Close a client of `connect`; the cluster goes on."""
+    """Close a client from `connect`, leaving the cluster running."""
     cluster = client.cluster
     client.close()
     cluster.close(shutdown=False)

@@ -1,4 +1,4 @@
-"""The service `HeavyWork`: one way for nodes to work beside the loop, wherever that is."""
+"""The `HeavyWork` service, which runs node code in a thread, a process or on Dask."""
 
 from __future__ import annotations
 
@@ -24,7 +24,6 @@ class Heavy:
     """Implements `vgd_kernel.model.services.HeavyWork`."""
 
     def __init__(self, pool: Pool, tasks: ClusterTasks) -> None:
-        """Take what does the work; neither costs anything before a node asks for it."""
         self._pool = pool
         self._tasks = tasks
 
@@ -55,7 +54,7 @@ class Heavy:
         return _in_order(self._call(ctx, run_in, work), take, send)
 
     def _call(self, ctx: Context, run_in: RunIn, work: Work) -> Call:
-        """Open the place where a node works until it stops."""
+        """Acquire the pool or cluster until the node stops, and return a call into it."""
         place = self._tasks if run_in == "dask" else self._pool
         folder = current.folder  # a node starts in its folder
         call: Call
@@ -99,7 +98,7 @@ def _packed(work: Work) -> bytes:
 
 
 def _away(call: Call) -> Call:
-    """Return a call that leaves open HTTP requests here."""
+    """Wrap a remote call so that open HTTP requests stay in this process."""
 
     async def leaving(value: Any) -> Any:
         value, left = leave_behind(value)
@@ -111,7 +110,7 @@ def _away(call: Call) -> Call:
 def _in_order(
     call: Call, take: Callable[[Message], Any], send: Callable[[Message, Any], None]
 ) -> Receive:
-    """Return a handler that calls at once, and sends or raises when all before it have."""
+    """Return a handler that runs calls concurrently but sends results and errors in order."""
     last = asyncio.Event()
     last.set()
 

@@ -1,8 +1,8 @@
-"""Who somebody is for a dask-gateway in a JupyterHub, by a token that is renewed while they work.
+"""Dask Gateway authentication with a JupyterHub token that is renewed in a file.
 
-The variables of a process stay as they were at its start, and a hub may let tokens expire. So the
-service that keeps a space writes the present token into a file, which is read at each request.
-Dask's configuration names this class as ``gateway.auth.type`` and the file in its ``kwargs``.
+Hub tokens can expire, and a process's variables cannot be updated. So the hub service writes the
+current token to a file, which is read for each request. Dask's configuration names this class as
+``gateway.auth.type`` and the file in its ``kwargs``.
 """
 
 from __future__ import annotations
@@ -14,10 +14,9 @@ from dask_gateway.auth import GatewayAuth
 
 
 class TokenFile(GatewayAuth):  # type: ignore[misc]  # dask_gateway has no types
-    """Shows the token that a file holds now."""
+    """Authenticates with the token that is currently in a file."""
 
     def __init__(self, file: str) -> None:
-        """Take the path of the file."""
         self._file = Path(file)
 
     def pre_request(self, _response: Any) -> tuple[dict[str, str], None]:

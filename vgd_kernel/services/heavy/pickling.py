@@ -1,7 +1,7 @@
-"""Values as pickles whose big buffers travel apart; tables in them as Arrow IPC streams.
+"""Pickles values with out-of-band buffers, and tables as Arrow IPC streams.
 
-A DataFrame goes as Arrow where both ends have pyarrow, and as columns of arrays where one has it:
-pandas has another type of text there, which the other end could not read.
+A DataFrame is sent as Arrow if both sides have pyarrow, and as column arrays if only one does,
+because pandas then uses a string type that the other side cannot read.
 """
 
 from __future__ import annotations
@@ -23,14 +23,12 @@ Parts = Sequence[Any]
 
 
 def pack(value: Any, *, arrow: bool | None = None) -> Parts:
-    """Return a value as parts; classes and functions that cannot be imported travel in them.
+    """Pickle a value into parts, embedding classes and functions that cannot be imported.
 
-    Args:
-        value: Anything that can be pickled.
-        arrow: Whether who reads it has pyarrow; None: as we do.
+    ``arrow`` says whether the reader has pyarrow; None assumes the same as this process.
 
     Raises:
-        Exception: Something in it cannot be pickled.
+        Exception: The value cannot be pickled.
     """
     buffers: list[pickle.PickleBuffer] = []
     file = io.BytesIO()
@@ -73,7 +71,6 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]  # it has no types
             self._reducers = {pandas.DataFrame: _as_arrow}
 
     def reducer_override(self, value: Any) -> Any:
-        """Return how a value is made anew."""
         reduce = self._reducers.get(type(value))
         return super().reducer_override(value) if reduce is None else reduce(value)
 
@@ -83,7 +80,7 @@ def _as_columns(table: Any) -> Any:
 
 
 def _as_arrow(frame: Any) -> Any:
-    """Return how a DataFrame is made anew of Arrow's stream, its index and its names."""
+    """Return a reduce tuple that rebuilds a DataFrame from an Arrow stream and its labels."""
     import pandas
 
     columns = frame.copy(deep=False)
@@ -101,12 +98,11 @@ def _of_arrow(parts: Any, index: Any, names: Any, attrs: Any, *stream: Any) -> A
 
 
 class Packed:
-    """A packed value in somebody else's pickles, which carry it unopened, its buffers apart."""
+    """Wraps the parts from `pack`, so that Dask transfers them without unpickling or copying."""
 
     __slots__ = ("_parts",)
 
     def __init__(self, *parts: Any) -> None:
-        """Take what `pack` returned."""
         self._parts = parts
 
     def open(self) -> Any:
@@ -128,7 +124,6 @@ class Packed:
         return sum(map(len, self._parts))
 
     def __reduce_ex__(self, protocol: SupportsIndex) -> Any:
-        """Hand on the parts."""
         apart = pickle.PickleBuffer if protocol.__index__() >= 5 else bytes
         return Packed, (bytes(self._parts[0]), *map(apart, self._parts[1:]))
 

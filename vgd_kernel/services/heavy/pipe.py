@@ -1,4 +1,4 @@
-"""Parts of values (`pickling`) over a pipe: their number, their sizes, then each of them."""
+"""Sends pickled parts over a pipe: their count, their sizes, then their contents."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ def write(stream: IO[bytes], parts: Parts) -> None:
     """Send parts.
 
     Raises:
-        OSError: Nobody reads.
+        OSError: The reader has closed the pipe.
     """
     stream.write(struct.pack(f"<{len(parts) + 1}Q", len(parts), *map(len, parts)))
     for part in parts:

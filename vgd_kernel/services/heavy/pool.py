@@ -1,8 +1,7 @@
-"""The threads and processes that all nodes of this process share.
+"""The thread and process pool that all nodes in this process share.
 
-There is one thread per piece of work that is being done; for work in a process it waits for the
-answer. So one number bounds both. Nothing is there before the first node that needs it starts, nor
-after the last one has stopped.
+Each running call uses one thread, which waits for the response if the call runs in a process, so
+one size limits both. The pool exists only while a node that uses it is running.
 """
 
 from __future__ import annotations
@@ -26,10 +25,10 @@ _THREADS = "vgd-heavy"
 
 
 class Pool:
-    """Does work in threads and processes, for the loops of any thread."""
+    """Runs functions in threads and processes; usable from any thread's event loop."""
 
     def __init__(self, size: int) -> None:
-        """Take the most pieces of work at the same time; 0: one per core."""
+        """``size`` is the maximum number of concurrent calls; 0 means one per core."""
         self._size = size or os.cpu_count() or 1
         self._lock = threading.Lock()
         self._users = 0
@@ -55,16 +54,16 @@ class Pool:
         await asyncio.gather(*map(asyncio.wrap_future, running), return_exceptions=True)
 
     def open(self) -> None:
-        """Take note of one more node that works here."""
+        """Register a node as a user of the pool."""
         with self._lock:
             self._users += 1
             if self._threads is None:
                 self._threads = ThreadPoolExecutor(self._size, thread_name_prefix=_THREADS)
 
     async def release(self) -> None:
-        """Take note that a node has stopped; after the last one all processes are ended.
+        """Unregister a node, and kill all processes after the last one.
 
-        A thread cannot be ended: what it still does is done in vain.
+        Threads cannot be killed, so their pending results are discarded.
         """
         with self._lock:
             self._users -= 1
@@ -79,7 +78,7 @@ class Pool:
             await asyncio.to_thread(process.close)
 
     async def in_thread(self, work: Work, value: Any) -> Any:
-        """Do a piece of work in a thread; cancelled, its result is dropped."""
+        """Run a function in a thread. Canceling discards its result."""
         return await self._submit(self._perform, work, value)
 
     def _perform(self, work: Work, value: Any) -> Any:
@@ -91,7 +90,7 @@ class Pool:
                 self._busy_threads.discard(threading.get_ident())
 
     async def in_process(self, work: bytes, value: Any) -> Any:
-        """Do a packed piece of work in a process; cancelled, the process is ended.
+        """Run a pickled function in a process. Canceling kills the process.
 
         Raises:
             Exception: See `WorkProcess.call`.

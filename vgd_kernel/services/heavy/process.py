@@ -1,4 +1,4 @@
-"""The near end of a process that works for nodes."""
+"""The parent's handle on a subprocess that runs node code."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.services.heavy.child")
 
 
 class WorkProcess:
-    """A process that does one piece of work after the other. Its calls wait: for threads only.
+    """A subprocess that runs one call at a time. Methods block, so call them in a thread.
 
     Attributes:
         has_ended: It takes no more work.
@@ -36,16 +36,12 @@ class WorkProcess:
         write(self._requests, pack(sys.path))
 
     def call(self, work: bytes, value: Any) -> Any:
-        """Have a piece of work done and return its result.
-
-        Args:
-            work: The packed function.
-            value: What it gets.
+        """Run the pickled function ``work`` on ``value`` and return its result.
 
         Raises:
-            MessageError: The value cannot travel.
-            NodeMemoryError: The process ended over it.
-            Exception: Whatever the work raises.
+            MessageError: The value cannot be pickled.
+            NodeMemoryError: The process exited during the call.
+            Exception: Whatever the function raises.
         """
         request = pack_message((work, value))
         try:
@@ -69,12 +65,12 @@ class WorkProcess:
         signal_child(self._process, INTERRUPT)
 
     def kill(self) -> None:
-        """End it at once, whatever it is doing; may be called from any thread."""
+        """Kill the process immediately; safe to call from any thread."""
         self.has_ended = True
         self._process.kill()
 
     def close(self) -> None:
-        """End it and free what it held."""
+        """Kill the process and close its pipes."""
         self.kill()
         self._process.wait()
         self._answers.close()

@@ -1,4 +1,4 @@
-"""The task that a Dask worker does for a node."""
+"""The task function that runs a node's code on a Dask worker."""
 
 from __future__ import annotations
 
@@ -10,18 +10,14 @@ from vgd_kernel.system import patches
 
 
 def perform_task(work: bytes, value: Packed, *, arrow: bool) -> Packed:
-    """Do a packed piece of work; futures and Dask collections in its result are computed here.
+    """Run the pickled function ``work`` on ``value``.
 
-    They may be the result, or properties of the message that is.
-
-    Args:
-        work: The packed function.
-        value: What it gets.
-        arrow: Who waits for the result has pyarrow.
+    Futures and Dask collections are computed here if they are the result or its top-level values.
+    ``arrow`` says whether the caller has pyarrow.
 
     Raises:
-        NoArrowError: The value is one for a worker with pyarrow.
-        Exception: Whatever the work raises.
+        NoArrowError: The value needs pyarrow, which this worker lacks.
+        Exception: Whatever the function raises.
     """
     if not patches.runs.users:  # a plain Dask worker, rather than one in the user's kernel
         patches.isolate_tls_errors()

@@ -1,4 +1,4 @@
-"""What happens to a piece of work wherever it is done, and what stays behind when it travels."""
+"""Loads and calls offloaded functions, and detaches HTTP requests from their messages."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Work = Callable[[Any], Any]
 
 
 MOST_WORKS = 64
-"""Works that a process keeps ready, with what they have loaded."""
+"""Number of unpickled functions that a process caches, along with their loaded state."""
 
 
 @lru_cache(MOST_WORKS)
@@ -29,7 +29,7 @@ def load_work(packed: bytes) -> Work:
 
 
 def perform(work: Work, value: Any) -> Any:
-    """Do a piece of work.
+    """Call a function on a value.
 
     Raises:
         Exception: Whatever the work raises. What would end a loop or a thread (``exit()``, a
@@ -45,13 +45,13 @@ def perform(work: Work, value: Any) -> Any:
 
 @dataclass(frozen=True, slots=True)
 class _Left:
-    """Stands for a property of the message that stayed behind."""
+    """A placeholder for a message property that stayed in the sending process."""
 
     key: str
 
 
 def leave_behind(value: Any) -> tuple[Any, dict[str, Any]]:
-    """Return a message without open HTTP requests, which only this process answers, and those."""
+    """Replace a message's open HTTP requests with placeholders, and return both."""
     if type(value) is not dict:
         return value, {}
     left = {key: item for key, item in value.items() if isinstance(item, HttpResponse)}
@@ -59,7 +59,7 @@ def leave_behind(value: Any) -> tuple[Any, dict[str, Any]]:
 
 
 def put_back(result: Any, left: dict[str, Any]) -> Any:
-    """Return a result (messages, or lists of them) with what stayed behind."""
+    """Restore the HTTP requests in a result, which is a message or a list of messages."""
     if not left:
         return result
     if type(result) is dict:

@@ -1,4 +1,4 @@
-"""The service `Workplaces`: a thread or a process that keeps one thing for a node."""
+"""The `Workplaces` service: a dedicated thread or process that holds one object for a node."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ if TYPE_CHECKING:
     from vgd_kernel.services.heavy.process import WorkProcess
 
 Call = tuple[Callable[..., Any], tuple[Any, ...]]
-"""A function and what it gets behind the thing."""
+"""A function and the arguments that follow the held object."""
 
 
 class Bench:
-    """Makes a thing for the first call and keeps it; a process gets it as its work."""
+    """Creates an object on the first call and passes it to each called function."""
 
     def __init__(self, make: Callable[[], Any]) -> None:
-        """Take what makes the thing; after an error it is asked again by the next call."""
+        """If ``make`` raises, the next call tries it again."""
         self._make = make
         self._made: list[Any] = []
 
     def __call__(self, call: Call | None) -> Any:
-        """Call a function with the thing; None: close the thing, if it can be closed."""
+        """Call a function with the object; None closes the object instead."""
         if call is None:
             return getattr(self._made.pop(), "close", tuple)() if self._made else None
         if not self._made:
@@ -41,7 +41,6 @@ class OwnThread:
     """Implements `vgd_kernel.model.services.Workplace` in this process."""
 
     def __init__(self, name: str, make: Callable[[], Any], folder: FlowFolder = NO_FOLDER) -> None:
-        """Take the name of the thread, which begins with the first call."""
         self._bench = Bench(make)
         self._in_folder = folder.wrap(self._bench)
         self._thread = ThreadPoolExecutor(1, thread_name_prefix=name)
@@ -55,7 +54,7 @@ class OwnThread:
         return perform(self._in_folder, call)
 
     async def close(self) -> None:
-        """Close the thing when the call that is under way has ended."""
+        """Close the object after the current call finishes."""
         closing = self._thread.submit(self._perform, None)
         self._thread.shutdown(wait=False)
         await asyncio.shield(asyncio.wrap_future(closing))
@@ -65,10 +64,9 @@ class OwnProcess(OwnThread):
     """Implements `Workplace` in a process, which starts anew when it has ended."""
 
     CLOSE_S = 1.0
-    """Time for the thing to close; a run has two seconds to stop."""
+    """Timeout for closing the object; a run has two seconds to stop."""
 
     def __init__(self, name: str, make: Callable[[], Any], folder: FlowFolder = NO_FOLDER) -> None:
-        """Take the name of the thread that waits for the process."""
         import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
         super().__init__(name, make)
@@ -91,7 +89,7 @@ class OwnProcess(OwnThread):
                 process.close()
 
     async def close(self) -> None:
-        """Close the thing and end the process, by force when it is busy."""
+        """Close the object and stop the process, killing it if it is busy."""
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(super().close(), self.CLOSE_S)
         if (process := self._process) is not None:

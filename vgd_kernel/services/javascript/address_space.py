@@ -1,4 +1,4 @@
-"""Whether V8 may run under the limits of this process."""
+"""Checks that the process's address space limit is high enough for V8."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""What runs in the zygote and in its workers."""
+"""Code that runs inside the zygote and its sandboxed workers."""

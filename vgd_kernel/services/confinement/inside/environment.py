@@ -1,4 +1,4 @@
-"""A worker takes on a flow's Python environment; a confined one has given up its rights by then."""
+"""Activates a flow's Python environment in a worker, after any lockdown is applied."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from types import ModuleType
 from typing import Any
 
 _replaced: list[ModuleType] = []
-"""The platform's own versions, which its code keeps using."""
+"""Modules removed from ``sys.modules``, which the platform's code still uses."""
 
 
 class _RevisionFinder:
@@ -77,7 +77,7 @@ def mismatch_advice(error: BaseException) -> str:
 
 
 def move_in(path: str, directory: str, former: dict[str, Any], variables: dict[str, str]) -> None:
-    """Give a worker that is not confined the flow's folder, and the variables of its platform."""
+    """Set the working directory, import path and variables of an unsandboxed worker."""
     from vgd_kernel.engine.folder import RunFolder
     from vgd_kernel.model.runtime.folders import current
     from vgd_kernel.system import patches

@@ -1,4 +1,4 @@
-"""An exception of confined code as texts, and which rule of the sandbox lies behind it."""
+"""Serializes exceptions from sandboxed code and identifies the rule that caused them."""
 
 from __future__ import annotations
 
@@ -73,12 +73,12 @@ def describe(error: BaseException, scratch: str, import_refusal: str = "") -> di
 
 
 def _is_native(error: OSError) -> bool:
-    """Tell whether a library's own code has failed to open a file; such errors have no filename."""
+    """Return whether native code failed to open a file; such errors have no filename."""
     return error.errno in (errno.ENOENT, errno.EACCES)
 
 
 def is_out_of_memory(error: BaseException) -> bool:
-    """Tell whether an error comes of the limit on memory."""
+    """Return whether the memory limit caused an error."""
     return any(
         isinstance(cause, MemoryError) or getattr(cause, "errno", None) == errno.ENOMEM
         for cause in islice(_causes(error), 20)

@@ -1,9 +1,9 @@
-"""Python's own ways to files and modules, led to those that the platform grants.
+"""Redirects a worker's file operations and imports to the files that the platform grants.
 
-Nothing here protects: the kernel keeps the worker from the flow's files, and the platform decides
-on each request (`file_requests`). A relative path is a file of the scratch folder if it exists
-there, otherwise one of the flow's folder. A new file that is not granted goes to the scratch
-folder. Libraries that open files in native code do not pass here; they need an open file.
+This is not a security boundary: the kernel blocks the flow's files, and the platform checks each
+request (`file_requests`). A relative path refers to the scratch folder if the file exists there,
+and otherwise to the flow's folder. A new file that is not granted goes to the scratch folder.
+Libraries that open files in native code bypass this module, so they need an open file.
 """
 
 # ruff: noqa: PTH109, PTH112, PTH113, PTH116, PTH117, PTH118, PTH123 - pathlib is built on these
@@ -35,7 +35,7 @@ class Files:
     """The replacements for the functions of `os` and `open`."""
 
     def __init__(self, link: Link, folder: str, *, warns: bool) -> None:
-        """Take the flow's folder; ``warns``: the flow has an output folder, which code may mean."""
+        """``warns`` logs the first fallback to scratch, for flows with an output folder."""
         self._link, self._folder, self._warns = link, folder, warns
         self._scratch = os.getcwd()
 
@@ -58,7 +58,7 @@ class Files:
         sys.addaudithook(self._audit)
 
     def _name(self, path: Any) -> str:
-        """Return a path as the platform takes it; empty for what only the worker has."""
+        """Return the path to request from the platform; empty for a worker-local file."""
         if not isinstance(path, str | bytes | os.PathLike):
             return ""
         name = os.fsdecode(path)
@@ -82,7 +82,7 @@ class Files:
         *,
         creates: bool = False,
     ) -> Any:
-        """Return the result in the worker's own files, or else that in the granted ones."""
+        """Try an operation on the worker's local files, then on the granted files."""
         if not name:
             return own()
         if creates and not os.path.isabs(name) and not os.access(name, os.F_OK):
@@ -214,7 +214,7 @@ def _with_refusal(error: OSError, refusal: SandboxError) -> OSError:
 
 
 class _Open(partial[Any]):
-    """Stands for the built-in `open`: it is no method in a class, and is pickled by its name."""
+    """Replaces the built-in `open`. Like it, it does not bind as a method and pickles by name."""
 
     __module__ = "io"
 
@@ -235,7 +235,7 @@ class _Loader(SourceLoader):
 
 
 class _Entry:
-    """What `os.scandir` gives for a granted file."""
+    """An `os.DirEntry` substitute for a granted file."""
 
     def __init__(self, folder: Any, name: str, is_folder: bool) -> None:
         folder = os.fspath(folder)

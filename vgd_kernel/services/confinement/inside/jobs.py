@@ -1,7 +1,7 @@
-"""The main loop of a worker: it takes jobs, and says of each when it has ended.
+"""The main loop of a sandbox worker, which runs jobs and reports their completion.
 
-Each end is sent before the next job begins, so when a worker is killed the oldest open job is the
-one that overstepped, and none behind it has had effects.
+Each completion is sent before the next job starts. If a worker is killed, the oldest open job is
+therefore the one that exceeded a limit, and later jobs have had no effects.
 """
 
 from __future__ import annotations
@@ -45,7 +45,6 @@ class Jobs:
     """Serves the code of one node, or the functions of one service."""
 
     def __init__(self, link: Link) -> None:
-        """Take the connection."""
         self._link = link
         self._lookout = Lookout(link.descriptor)
         self._scratch = self._import_refusal = ""
@@ -57,7 +56,7 @@ class Jobs:
         self._interrupted_task: asyncio.Task[Any] | None = None
 
     def serve(self, layers: dict[str, str], scratch: str) -> None:
-        """Say which layers hold, and work in a folder until the platform hangs up."""
+        """Report the active layers, then run jobs until the platform disconnects."""
         self._scratch = scratch
         signal.signal(INTERRUPT, self._interrupt)
         self._link.send(READY, layers)
@@ -68,7 +67,7 @@ class Jobs:
         self._loop.run_forever()
 
     def read(self) -> None:
-        """Wait for jobs, and do those that have come."""
+        """Wait for jobs and run those that arrive."""
         for kind, job, body in self._link.frames():
             current_job.set(job)
             try:
@@ -141,7 +140,7 @@ class Jobs:
         if trusted:
             self._is_trusted = True
             move_in(**trusted)
-        elif folder:  # the zygote's rehearsal has none
+        elif folder:  # the zygote's warm-up has none
             self._import_refusal = import_refusal
             Files(self._link, folder, warns=has_output).install()
         if environment:

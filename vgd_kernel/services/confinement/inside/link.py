@@ -1,4 +1,4 @@
-"""A worker's connection to the platform: jobs come, effects and questions leave."""
+"""A worker's connection to the platform, which receives jobs and sends effects and requests."""
 
 from __future__ import annotations
 
@@ -28,7 +28,6 @@ class Link:
     """
 
     def __init__(self, descriptor: int, answers: int) -> None:
-        """Take the descriptors of the sockets."""
         self.descriptor = descriptor
         self._answers = answers
         self._responses: WeakKeyDictionary[HttpResponse, int] = WeakKeyDictionary()
@@ -65,7 +64,7 @@ class Link:
             yield kind, job, body
 
     def add(self, kind: int, value: dict[str, Any]) -> None:
-        """Have a frame leave with the next one."""
+        """Queue a frame to be sent with the next write."""
         with self._writing:
             self._unsent.append(self.codec.write(kind, current_job.get(), value))
 
@@ -84,7 +83,7 @@ class Link:
             self.write(self.codec.write(kind, current_job.get(), value))
 
     def tell(self, call: str, /, **arguments: Any) -> None:
-        """Have the platform do something."""
+        """Send a one-way call to the platform."""
         self.send(EFFECT, {"call": call, **arguments})
 
     def ask(self, call: str, /, **arguments: Any) -> Any:

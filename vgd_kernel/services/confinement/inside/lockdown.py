@@ -1,4 +1,4 @@
-"""A forked worker gives up its rights, before it has seen any code of a flow."""
+"""Drops a forked worker's privileges before it loads any flow code."""
 
 from __future__ import annotations
 
@@ -25,32 +25,31 @@ _PAGE_BYTES = posix.sysconf("SC_PAGE_SIZE")
 
 
 class Lockdown:
-    """What the workers of one zygote give up; it is made there, and applied in each of them."""
+    """The restrictions for one zygote's workers; built in the zygote, applied in each worker."""
 
     def __init__(self, readable: Iterable[str], writable: Iterable[str]) -> None:
-        """Take the paths that stay in reach; this confines nothing."""
         self._readable, self._writable = tuple(readable), (os.devnull, *writable)
         if HAS_KERNEL_SANDBOX:
             self._set_capabilities = landlock.c_library().capset
 
     def rehearse(self, folder: str) -> None:
-        """Do the steps of `apply` that confine nothing."""
+        """Run the steps of `apply` that restrict nothing, to warm them up."""
         _be_at_home(folder)
         _sizes()
         if HAS_KERNEL_SANDBOX:
             landlock.set_option(_DEATH_SIGNAL, 0)  # none, as before
-            with suppress(OSError):  # each worker will say so
+            with suppress(OSError):  # each worker reports this
                 seccomp.prepare()
             with suppress(OSError):
                 os.close(landlock.ruleset(self._readable, self._writable))
 
     def apply(self, scratch: str, memory_bytes: int, file_bytes: int) -> dict[str, str]:
-        """Confine this process for good; return why each layer is missing, or an empty text.
+        """Restrict this process permanently; map each layer to why it is missing, or "".
 
         Args:
-            scratch: Its own folder.
-            memory_bytes: What it may take besides what it has.
-            file_bytes: Limit of a file.
+            scratch: The worker's scratch folder.
+            memory_bytes: Memory that it may allocate beyond its current use.
+            file_bytes: Maximum file size.
         """
         os.chdir(scratch)
         _be_at_home(scratch)

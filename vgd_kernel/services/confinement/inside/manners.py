@@ -1,7 +1,7 @@
-"""Python's own ways to sockets and processes, made to fit the sandbox.
+"""Socket patches and an audit hook that adapt Python to the sandbox.
 
-Nothing here protects: the kernel does. This turns a bare ``EPERM`` or a killed worker into an error
-that names the rule, and has connections to allowed hosts made by the platform, which hands them in.
+This is not a security boundary; the kernel is. It turns a bare ``EPERM`` or a killed worker into an
+error that names the rule, and asks the platform to open connections to allowed hosts.
 """
 
 from __future__ import annotations
@@ -29,14 +29,13 @@ _ONLY_TCP = (
 
 
 class RefusedError(PermissionError):
-    """What the sandbox does not allow; libraries take it as any other refusal of the system.
+    """An operation that the sandbox denies. Libraries see an ordinary `PermissionError`.
 
     Attributes:
-        kind: What was overstepped.
+        kind: The kind of violation.
     """
 
     def __init__(self, text: str, kind: Violation) -> None:
-        """Keep the text and the kind."""
         super().__init__(errno.EPERM, text)
         self.kind = kind
 
@@ -60,7 +59,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
 
 
 def adopt(link: Link) -> None:
-    """Change the module ``socket`` of this process."""
+    """Patch the ``socket`` module to connect through the platform."""
     sockets: Any = socket.socket
     make, set_option, pair = sockets.__init__, sockets.setsockopt, socket.socketpair
 
@@ -105,7 +104,7 @@ def adopt(link: Link) -> None:
 
 
 def watch() -> None:
-    """Name what is refused from now on; a process that watches cannot fork."""
+    """Install the audit hook that explains denied operations; it also prevents forking."""
     sys.addaudithook(_audit)
 
 

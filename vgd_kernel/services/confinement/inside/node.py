@@ -1,4 +1,4 @@
-"""The code of a node in its worker, with a context that passes everything on to the platform."""
+"""Runs a node's code in its worker, with a context that proxies calls to the platform."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from vgd_kernel.services.confinement.inside.stores import Store, Stores
 
 
 class InnerNode:
-    """The part of `vgd_kernel.model.Context` that the names of Python code stand on.
+    """The subset of `vgd_kernel.model.Context` that a Python node's globals need.
 
     Attributes:
         path: The flow's folder.
@@ -43,7 +43,10 @@ class InnerNode:
         folder: str = "",
         outputs: int = 1,
     ) -> None:
-        """Take the code: on message (compiled), on start, on stop; no state when it uses none."""
+        """``code`` is the compiled message code, the start code and the stop code.
+
+        ``state`` is None if the code uses no state.
+        """
         self.id, self.name, self.state = id, name, state
         self.path = Path(folder)
         self.outputs = (self.emit,) * outputs  # only the first is called
@@ -61,7 +64,7 @@ class InnerNode:
         self._stderr = _Printed(partial(self.log, level="warn"))
 
     def load(self) -> None:
-        """Carry out the module's code and that for the start."""
+        """Execute the module-level code and the start code."""
         sys.stdout, sys.stderr = self._stdout, self._stderr
         ctx, where = cast("Context", self), self.name and f"<node {self.name}>"
         namespace, (compiled, on_start, on_stop) = names(ctx), self._code
@@ -74,7 +77,7 @@ class InnerNode:
             self._closers.append(partial(end, {}))
 
     def settle(self) -> None:
-        """Tell the platform what the code has changed in place."""
+        """Flush output, and send in-place changes of state and contexts to the platform."""
         if self._stdout.line or self._stderr.line:
             self._stdout.end_line()
             self._stderr.end_line()
@@ -87,7 +90,7 @@ class InnerNode:
                 self._link.tell("state", state=self.state)
 
     def fire(self, number: int) -> Any:
-        """Call what a timer stands for, unless it was cancelled meanwhile."""
+        """Run a timer's callback, unless the timer was canceled."""
         call, repeats = self._timers.get(number, (None, True))
         if not repeats:
             del self._timers[number]
@@ -95,7 +98,7 @@ class InnerNode:
         return result if inspect.isawaitable(result) else None
 
     def stop(self) -> Awaitable[None]:
-        """Call what the code wants called at the end."""
+        """Cancel the code's tasks and run its close callbacks."""
 
         async def close() -> None:
             for task in self._tasks:
@@ -111,22 +114,18 @@ class InnerNode:
         self._link.tell("emit", msg=_as_lists(result))
 
     def error(self, error: str | BaseException, msg: Message | None = None) -> None:
-        """Report an error."""
         failure = (
             self._describe(error) if isinstance(error, BaseException) else {"error": str(error)}
         )
         self._link.tell("error", failure=failure, msg=msg)
 
     def log(self, text: str, *, level: str = "info", msg: Message | None = None) -> None:
-        """Write a line to the log."""
         self._link.tell("log", text=str(text), level=level)
 
     def status(self, fill: str = "", shape: str = "", text: str = "") -> None:
-        """Show a status."""
         self._link.tell("status", fill=fill, shape=shape, text=text)
 
     def done(self, msg: Message) -> None:
-        """Tell that a message is handled."""
         self._link.tell("done", msg=msg)
 
     def display(self, bundle: Mapping[str, Any]) -> None:
@@ -148,19 +147,16 @@ class InnerNode:
         return Store(self._stores, scope)
 
     def on_close(self, call: Callable[[], Any]) -> None:
-        """Call at stop."""
         self._closers.append(call)
 
     def after(self, delay_s: float, call: Callable[..., None], *args: Any) -> _Timer:
-        """Call later, once."""
         return self._timer(delay_s, partial(call, *args), repeats=False)
 
     def every(self, interval_s: float, call: Callable[..., None], *args: Any) -> _Timer:
-        """Call again and again."""
         return self._timer(interval_s, partial(call, *args), repeats=True)
 
     def _timer(self, delay_s: float, call: Callable[[], Any], *, repeats: bool) -> _Timer:
-        """Have the platform keep the time, so that each call is a job with limits."""
+        """Schedule a timer in the platform, so that each call is a job with limits."""
         number = next(self._numbers)
         self._link.tell("timer", number=number, delay_s=float(delay_s), repeats=repeats)
         self._timers[number] = call, repeats
@@ -172,7 +168,7 @@ class InnerNode:
         return _Timer(cancel)
 
     def spawn(self, work: Coroutine[Any, Any, None], *, source: bool = False) -> None:
-        """Run a coroutine beside the handlers."""
+        """Run a coroutine as a background task."""
 
         async def guarded() -> None:
             try:
@@ -197,7 +193,7 @@ class _Timer:
 
 
 class _Printed(io.TextIOBase):
-    """Standard output: each line goes to the node's log."""
+    """A text stream that sends each line to the node's log."""
 
     def __init__(self, log: Callable[[str], None]) -> None:
         self._log = log

@@ -1,8 +1,4 @@
-"""The zygote does the first jobs of a worker, with code and messages of its own.
-
-What happens only the first time is then shared: imports, compiled patterns, the caches of types,
-and the instructions that CPython rewrites once a function has been called often enough.
-"""
+"""Warms up the zygote by running sample jobs."""
 
 from __future__ import annotations
 
@@ -31,7 +27,11 @@ _JOBS: tuple[tuple[int, dict[str, Any]], ...] = (
 
 
 def rehearse(lockdown: Lockdown, folder: str) -> None:
-    """Go through the start of a worker in a folder, without giving up any right."""
+    """Run a worker's startup and sample jobs in the zygote, without dropping privileges.
+
+    Workers then share first-use costs: imports, compiled patterns, type caches and CPython's
+    specialized bytecode.
+    """
     streams = sys.stdout, sys.stderr
     ours, theirs = socket.socketpair()
     with ours, theirs:

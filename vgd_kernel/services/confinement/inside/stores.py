@@ -1,7 +1,7 @@
-"""The contexts as confined code sees them: each access is a question to the platform.
+"""Context store proxies for sandboxed code; each access is a request to the platform.
 
-Trusted code gets the stored object itself, and may change it in place. So lists and dicts that
-were read or set are remembered until the handler returns, and written back if they have changed.
+Trusted code gets the stored object itself and may mutate it. To match that, lists and dicts that
+were read or set are tracked until the handler returns, and written back if they changed.
 """
 
 from __future__ import annotations
@@ -28,13 +28,12 @@ class Stores:
     """
 
     def __init__(self, link: Link) -> None:
-        """Take the connection."""
         self._link = link
         self._lent: dict[_Place, tuple[Any, bytes]] = {}
         self._has_turn = self.is_used = False
 
     def ask(self, call: str, place: _Place, **more: Any) -> Any:
-        """Return an answer; other confined nodes wait from now until the code returns or awaits."""
+        """Send a request. Other sandboxed nodes wait until this code returns or awaits."""
         if not self._has_turn:
             self._has_turn = self.is_used = True
             with suppress(RuntimeError):
@@ -49,14 +48,13 @@ class Stores:
         return self._lend(place, self.ask("get", place))
 
     def set(self, place: _Place, value: Any) -> None:
-        """Set a value."""
         self._write_back(place)
         self._lent = {at: lent for at, lent in self._lent.items() if not _overlap(at, place)}
         self.ask("set", place, value=value)
         self._lend(place, value)
 
     def settle(self) -> None:
-        """Write back what has changed, and forget what was lent."""
+        """Write back changed values and stop tracking them."""
         try:
             self._end_turn()
         finally:
@@ -87,7 +85,7 @@ class Stores:
 
 
 def _overlap(first: _Place, second: _Place) -> bool:
-    """Tell whether one path lies within the other."""
+    """Return whether one path contains the other."""
     short, long = sorted((first[2], second[2]), key=len)
     return first[:2] == second[:2] and bool(re.match(rf"{re.escape(short)}($|[.\[])", long))
 
@@ -96,7 +94,6 @@ class Store:
     """One scope; the part of `vgd_kernel.model.ContextStore` that code of nodes uses."""
 
     def __init__(self, stores: Stores, scope: str) -> None:
-        """Bind a scope."""
         self._stores = stores
         self._scope = scope
 
@@ -105,7 +102,6 @@ class Store:
         return self._stores.get((self._scope, store, path))
 
     def set(self, path: str, value: Any, store: str = DEFAULT_STORE) -> None:
-        """Set a value."""
         self._stores.set((self._scope, store, path), value)
 
     def keys(self, store: str = DEFAULT_STORE) -> Any:
@@ -113,7 +109,7 @@ class Store:
         return self._stores.ask("keys", (self._scope, store, ""))
 
     def commit(self, path: str, store: str = DEFAULT_STORE) -> _Commit:
-        """Return what ends when a value is committed."""
+        """Return an awaitable that completes when the value is committed."""
         return _Commit(self._stores, (self._scope, store, path))
 
 

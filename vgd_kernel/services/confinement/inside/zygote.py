@@ -1,11 +1,11 @@
-"""The zygote: a process that has made ready what workers need, and forks them on request.
+"""The zygote process, which preloads modules and forks sandbox workers on request.
 
-It never sees code or data of a flow. It ends with the platform's connection, or when it has had no
-worker for a while; its workers end with it.
+It never sees a flow's code or data. It exits when the platform disconnects, or after a period
+without workers; its workers exit with it.
 
-A worker's own memory is the pages that it or the zygote writes to after the fork, and CPython
-writes to every object that it touches. So all that is the same for every worker is done here, once,
-and between two forks as little as can be.
+A worker's private memory is the pages that it or the zygote writes after the fork, and CPython
+writes to every object that it touches. All common setup therefore happens here once, and as little
+as possible happens between forks.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ def serve(
     writable: list[str],
     is_trusted: bool = False,
 ) -> None:
-    """Carry out orders.
+    """Handle fork and reap commands from the platform.
 
     Args:
         descriptor: The connection to the platform.
@@ -51,7 +51,7 @@ def serve(
         is_trusted: Do not confine them.
     """
     for name in modules:
-        with suppress(ImportError):  # the code that needs it will say so
+        with suppress(ImportError):  # the code that needs it reports the error
             importlib.import_module(name)
     lockdown = None if is_trusted else Lockdown(readable, writable)
     template = _Template(lockdown, descriptor)
@@ -87,7 +87,7 @@ def serve(
 
 
 class _Template:
-    """A worker that lacks only its sockets, its folder and its limits."""
+    """A preinitialized worker that lacks only its sockets, folder and limits."""
 
     def __init__(self, lockdown: Lockdown | None, control: int) -> None:
         self._control = control  # it has the number that it had in the parent, however high
