@@ -22,8 +22,8 @@ from vgd_kernel.app import secret_store
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.secrets.secret_store import flow_in
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.tasks import TaskSet
 from vgd_server.forwarding import ElsewhereError
 

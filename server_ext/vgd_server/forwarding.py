@@ -19,8 +19,8 @@ from tornado.websocket import WebSocketClosedError
 from yarl import URL
 
 from vgd_kernel.model.errors import FlowError, PeerError
-from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.inspection import read_only_questions
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_server.people import HEADER, person_of
 
 if TYPE_CHECKING:

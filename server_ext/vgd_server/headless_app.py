@@ -16,8 +16,8 @@ from jupyter_server.log import log_request
 from jupyter_server.serverapp import ServerApp
 from traitlets.config import Config
 
-from vgd_kernel.services.finding import PRIVATE
 from vgd_kernel.services.headless import Order
+from vgd_kernel.services.server_discovery import PRIVATE
 from vgd_kernel.services.telemetry.logs import fields_of
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.selector import wait_for_end_of_input

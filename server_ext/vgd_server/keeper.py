@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.finding import ServerPlace, note_holder, place_of_holder
+from vgd_kernel.services.server_discovery import ServerPlace, note_holder, place_of_holder
 from vgd_kernel.services.store import StateInUseError
 from vgd_kernel.settings import Settings, state_folder
 from vgd_server.forwarding import ElsewhereError

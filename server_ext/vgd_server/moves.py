@@ -27,8 +27,8 @@ from typing import Any
 from jupyter_server.services.contents.filemanager import FileContentsManager
 
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.moves import Move
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.tasks import cancel_and_wait
 from vgd_server.flow_files import flows_on_disk
 from vgd_server.forwarding import ElsewhereError

@@ -9,7 +9,7 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.cli.pairs import read_pairs
 from vgd_kernel.cli.remote import print_rows, space
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 
 
 def test_pairs_are_read_alone_and_together():

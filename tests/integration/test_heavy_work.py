@@ -158,7 +158,7 @@ async def test_the_cluster_of_a_client_that_is_there_computes_what_is_lazy(
         assert len(outcome.outputs[0][0]["payload"]) == 100_000_001
         assert peak_memory(scheduler.pid) - before < 50_000_000
 
-        monkeypatch.setattr(cluster_tasks, "PATIENCE_S", 0.1)
+        monkeypatch.setattr(cluster_tasks, "WORKER_WAIT_S", 0.1)
         ctx = FakeContext()
         ctx.resources = {"GPU": 1}
         receive = make_services(Settings())[HeavyWork].handler(

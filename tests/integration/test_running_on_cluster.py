@@ -58,7 +58,7 @@ async def test_a_run_goes_to_a_worker_with_its_labels(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """1. it runs there; 2. what it left comes back from afar; 3. it is watched and cancelled."""
-    monkeypatch.setattr(cluster_tasks, "PATIENCE_S", PATIENCE_S)  # until the worker has started
+    monkeypatch.setattr(cluster_tasks, "WORKER_WAIT_S", PATIENCE_S)  # until the worker has started
     (tmp_path / "vgd.toml").write_text("flows.heavy_workers = 3")
     processes.scheduler(port)
     worker = processes.worker(port, "lab-1", "--label", "site=lab")
@@ -107,6 +107,6 @@ async def test_a_run_goes_to_a_worker_with_its_labels(
     assert (tmp_path / "r3" / "cleaned").read_text() == "2026-03-29T06:00:00+02:00"
     await until(lambda: not is_alive(int(pid.read_text())))
 
-    monkeypatch.setattr(cluster_tasks, "PATIENCE_S", 0.1)
+    monkeypatch.setattr(cluster_tasks, "WORKER_WAIT_S", 0.1)
     with pytest.raises(PlatformError, match="None of the 1 workers has site=moon"):
         await run("r4", Placement(labels={"site": "moon"}))

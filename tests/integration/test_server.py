@@ -23,7 +23,7 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.features.jobs.running.server_jobs import ServerJobs
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.finding import find_server
+from vgd_kernel.services.server_discovery import find_server
 
 pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("no_leak")]
 

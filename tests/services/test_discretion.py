@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from vgd_kernel.model.security.redaction import conceal
-from vgd_kernel.services.discretion import print_no_secrets, recent_output
+from vgd_kernel.services.redacted_output import print_no_secrets, recent_output
 
 
 def test_prints_have_no_secrets_and_the_stream_outlives_its_guard(

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from vgd_kernel.services.finding import ServerPlace, find_server, local_servers
+from vgd_kernel.services.server_discovery import ServerPlace, find_server, local_servers
 
 NOBODY = 1 << 22
 """More than the largest process id of Linux."""

@@ -39,7 +39,7 @@ def client_of(arguments: argparse.Namespace) -> Client:
         ServerError: There is none.
     """
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.finding import find_hub
+    from vgd_kernel.services.server_discovery import find_hub
 
     if not arguments.hub:
         return server()

@@ -16,7 +16,7 @@ from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.finding import ServerPlace
+    from vgd_kernel.services.server_discovery import ServerPlace
 
 _place: ContextVar[Callable[[], ServerPlace] | None] = ContextVar("place", default=None)
 _space: ContextVar[str] = ContextVar("space", default="")

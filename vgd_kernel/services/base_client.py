@@ -15,7 +15,9 @@ import httpx
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.values.well_formed import well_formed
-from vgd_kernel.services.finding import (
+from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.request_values import request_value
+from vgd_kernel.services.server_discovery import (
     LocalServer,
     ServerPlace,
     find_server,
@@ -23,8 +25,6 @@ from vgd_kernel.services.finding import (
     local_servers,
     servers_with,
 )
-from vgd_kernel.services.headless import HeadlessServer, Order
-from vgd_kernel.services.request_values import request_value
 
 TIMEOUT_S = 30.0
 """Response timeout, in addition to the time that a call asks the server to wait."""
@@ -63,7 +63,7 @@ class BaseClient:
             trust_env=False,  # a proxy for the internet is no way to a server on this machine
         )
         self._server: HeadlessServer | None = None
-        self._found: LocalServer | None = None
+        self._discovered: LocalServer | None = None
 
     # -- finding one ---------------------------------------------------------------------------
 
@@ -88,10 +88,10 @@ class BaseClient:
         if place is not None:
             return cls(place.url, place.token)
         servers = [] if near is None else [s for s in local_servers() if s.lasts or not lasting]
-        having = servers_with(near, servers) if near is not None else []
-        found = next(filter(_answers, having), None)
-        if found is None:
-            others = [server for server in servers if server not in having and _answers(server)]
+        containing = servers_with(near, servers) if near is not None else []
+        match = next(filter(_answers, containing), None)
+        if match is None:
+            others = [server for server in servers if server not in containing and _answers(server)]
             if len(others) > 1:
                 named = ", ".join(f"{server.root} ({server.place.url})" for server in others)
                 raise ServerError(
@@ -99,10 +99,10 @@ class BaseClient:
                     f"other folders: {named}. Change to one of those folders, or set "
                     "VGD_SERVER_URL and VGD_SERVER_TOKEN."
                 )
-            found = next(iter(others), None)
-        if found is not None:
-            client = cls(found.place.url, found.place.token)
-            client._found = found
+            match = next(iter(others), None)
+        if match is not None:
+            client = cls(match.place.url, match.place.token)
+            client._discovered = match
             return client
         raise ServerError(
             f"No VisualGridDev server was found for the folder {near or Path.cwd()}. Start `vgd "
@@ -141,7 +141,7 @@ class BaseClient:
         """Whether a server that this process started or discovered has stopped."""
         if self._server is not None:
             return self._server.has_ended
-        return self._found is not None and self._found not in local_servers()
+        return self._discovered is not None and self._discovered not in local_servers()
 
     def answers(self) -> bool:
         """Return whether the server is reachable and has VGD installed."""

@@ -16,14 +16,14 @@ from vgd_kernel.services import exact
 
 Json = dict[str, Any]
 
-MOST_BYTES = 1_000_000
+MAX_BYTES = 1_000_000
 """Of a larger message only a preview is stored."""
 
 
 def dead_letter(node: str, author: str, error: str | BaseException, msg: Message) -> Json:
     """Return a failed message as restorable JSON data, with secrets redacted."""
     own = {key: value for key, value in msg.items() if key not in SHARED_KEYS}
-    data = _whole(own)
+    data = _exact_form(own)
     return {
         "node": node,
         "author": author,
@@ -34,9 +34,9 @@ def dead_letter(node: str, author: str, error: str | BaseException, msg: Message
     }
 
 
-def _whole(msg: Message) -> Any:
+def _exact_form(msg: Message) -> Any:
     """Return the exact form of a message; None when it has none, or too large a one."""
-    if estimated_bytes(msg) > 2 * MOST_BYTES:
+    if estimated_bytes(msg) > 2 * MAX_BYTES:
         return None
     cuts: list[int] = []
     try:
@@ -45,4 +45,4 @@ def _whole(msg: Message) -> Any:
         exact.read(data, lambda rows, of: cuts.append(rows))
     except Exception:  # noqa: BLE001 - foreign types may raise anything; the list says "not whole"
         return None
-    return None if cuts or len(json.dumps(data)) > MOST_BYTES else data
+    return None if cuts or len(json.dumps(data)) > MAX_BYTES else data

@@ -26,7 +26,7 @@ from vgd_kernel.services.tables.columns import put_together, take_apart
 MARK = "$python"
 """The key that holds the type name of an encoded value."""
 
-MOST_CELLS = 10_000
+MAX_CELLS = 10_000
 """Tables are truncated to this many cells (a year of days with 27 columns), but to at least
 `MAX_ROWS` rows. A debug node is for inspection, not for data transfer."""
 
@@ -101,7 +101,7 @@ def _write_other(value: Any) -> Any:
             return {MARK: name, "text": redact(str(value))}
     if home == "pandas" and hasattr(value, "head"):
         columns = value.shape[1] if len(value.shape) > 1 else 1
-        head = value.head(max(MAX_ROWS, MOST_CELLS // max(1, columns)))
+        head = value.head(max(MAX_ROWS, MAX_CELLS // max(1, columns)))
         return {MARK: "table", "parts": write(take_apart(head)), "rows": len(value)}
     if home == "numpy":
         if value.dtype.kind in "OSTU":  # texts, from which secrets are to be left out

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.services.telemetry.logs import about
 from vgd_kernel.system.process import BROKEN_PIPE, PIPE, describe_exit, last_lines, wait_or_kill
 from vgd_kernel.system.process import spawn as spawn_process
@@ -36,7 +36,7 @@ STOP_LIMIT_S = 15.0
 """Time for its workers to stop; then it is killed."""
 
 
-LONGEST_PAUSE_S = 30.0
+MAX_BACKOFF_S = 30.0
 """Maximum delay between restarts of a server that keeps exiting."""
 
 logger = logging.getLogger(__name__)
@@ -63,7 +63,7 @@ class Order:
     tells: bool = False
 
 
-class Waiting(NamedTuple):
+class PrestartedServer(NamedTuple):
     """A prestarted server process that has done its imports and awaits its configuration."""
 
     process: subprocess.Popen[bytes]
@@ -79,7 +79,7 @@ def spawn(
     root: str,
     environment: Mapping[str, str] | None = None,
     account: Mapping[str, Any] | None = None,
-) -> Waiting:
+) -> PrestartedServer:
     """Start the process of a server; the arguments are those of `HeadlessServer`."""
     log = tempfile.NamedTemporaryFile(prefix="vgd-server-", suffix=".log")  # noqa: SIM115 - lives as long as the process
     process = spawn_process(
@@ -91,7 +91,7 @@ def spawn(
         cwd=root,
         **(account or {}),
     )
-    return Waiting(process, log)
+    return PrestartedServer(process, log)
 
 
 class HeadlessServer:
@@ -107,7 +107,7 @@ class HeadlessServer:
         environment: Mapping[str, str] | None = None,
         *,
         account: Mapping[str, Any] | None = None,
-        waiting: Waiting | None = None,
+        waiting: PrestartedServer | None = None,
     ) -> None:
         """Start the server and wait until it listens.
 
@@ -155,11 +155,11 @@ class HeadlessServer:
         assert self._process.stdout is not None
         with contextlib.suppress(ValueError):  # the pipe was closed here
             for line in self._process.stdout:
-                told = json.loads(line)
-                if "url" in told:
-                    return str(told["url"])
-                log = logging.getLogger(told["logger"]).log
-                log(told["level"], "%s", told["text"], extra=about(told))
+                record = json.loads(line)
+                if "url" in record:
+                    return str(record["url"])
+                log = logging.getLogger(record["logger"]).log
+                log(record["level"], "%s", record["text"], extra=about(record))
         return None
 
     @property
@@ -214,4 +214,4 @@ async def keep_running(start: Callable[[], HeadlessServer]) -> None:
             logger.error("%s", error)
         lived_s = time.monotonic() - began
         short_lives = 0 if lived_s > START_LIMIT_S else short_lives + 1
-        await asyncio.sleep(backoff_s(short_lives, 0.5, LONGEST_PAUSE_S))
+        await asyncio.sleep(backoff_s(short_lives, 0.5, MAX_BACKOFF_S))

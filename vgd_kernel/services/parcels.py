@@ -16,7 +16,7 @@ from typing import Any
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse
-from vgd_kernel.services.contexts.encoding import extend, restore, without_halves
+from vgd_kernel.services.contexts.encoding import escape_surrogates, extend, restore
 
 Parcel = tuple[Any, ...]
 """The packed message, then bytes or buffers."""
@@ -69,7 +69,7 @@ class Packer:
             data = self._pack(msg)
         except UnicodeEncodeError:
             self._apart.clear()
-            data = self._try(lambda: self._pack(without_halves(msg)), msg)
+            data = self._try(lambda: self._pack(escape_surrogates(msg)), msg)
         except Exception:  # noqa: BLE001 - whatever a value raises; the next line names it
             self._apart.clear()
             data = self._try(lambda: self._pack(msg), msg)
@@ -101,7 +101,7 @@ class Packer:
 
     def _can(self, value: Any) -> bool:
         try:
-            self._pack(without_halves(value))
+            self._pack(escape_surrogates(value))
         except Exception:  # noqa: BLE001 - any type may refuse in any way
             return False
         finally:

@@ -16,8 +16,8 @@ from vgd_kernel.features.servers.member import Duties, Member
 from vgd_kernel.features.servers.records import AuthorityRecords, SecretRecords
 from vgd_kernel.features.servers.term import NoTerm
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.sqlite import Database, UnwritableError

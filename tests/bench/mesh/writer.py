@@ -22,7 +22,7 @@ from ports import closed_port
 from mesh.machines import host_of
 from vgd_kernel.features.servers import joining
 from vgd_kernel.features.servers.member import Duties, Member
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.store import is_replica
 from vgd_kernel.system.sqlite import Database

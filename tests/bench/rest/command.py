@@ -15,8 +15,8 @@ from engine.command import Measure
 from engine.rows import Row, row
 
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.server_discovery import ServerPlace
 
 USERS = 50
 

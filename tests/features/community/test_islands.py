@@ -20,7 +20,7 @@ from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.config import SandboxSettings
-from vgd_kernel.services.contexts.keeping import FileKeeper
+from vgd_kernel.services.contexts.persistence import FileKeeper
 from vgd_kernel.services.inspection.retention import Retention
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]

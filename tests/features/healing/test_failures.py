@@ -7,7 +7,7 @@ from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.features.healing.failures import MAX_HELD, Failures
 from vgd_kernel.model.distribution.wires import PoisonError
 from vgd_kernel.services import exact
-from vgd_kernel.services.dead_letters import MOST_BYTES
+from vgd_kernel.services.dead_letters import MAX_BYTES
 
 
 def held(failures, received):
@@ -48,7 +48,7 @@ def test_a_message_is_held_exactly_or_else_as_a_preview():
     msg = {"payload": b"\xff", "at": datetime.date(2026, 1, 1)}
     for each in (
         {**msg, "req": object()},
-        {"payload": "x" * 2 * MOST_BYTES},
+        {"payload": "x" * 2 * MAX_BYTES},
         loop,
         {"a": object()},
     ):

@@ -101,7 +101,7 @@ return msg"""
 
 
 async def test_two_confined_nodes_lose_no_update_of_a_context(monkeypatch) -> None:
-    monkeypatch.setattr("vgd_kernel.services.confinement.turns.LONGEST_S", 600)
+    monkeypatch.setattr("vgd_kernel.services.confinement.context_lock.MAX_HOLD_S", 600)
     code = "flow.set('n', flow.get('n', 0) + 1)\nreturn {'payload': flow.get('n')}"
     async with running(SANDBOX, python(code, "a"), python(code, "b")) as flow:
         assert sorted(await flow.send(*range(100), to=("a", "b"))) == [*range(1, 201)]
@@ -118,8 +118,8 @@ return {"payload": [msg["payload"], state["n"]]}"""
 
 
 async def test_lone_messages_end_at_once_and_their_times_do_not_add_up(monkeypatch) -> None:
-    monkeypatch.setattr("vgd_kernel.services.confinement.lookout.LOOK_S", 60)  # always in time
-    monkeypatch.setattr("vgd_kernel.services.confinement.supervisor.IDLE_LOOK_S", 0.06)
+    monkeypatch.setattr("vgd_kernel.services.confinement.busy_poll.POLL_S", 60)  # always in time
+    monkeypatch.setattr("vgd_kernel.services.confinement.supervisor.IDLE_CHECK_S", 0.06)
     code = """import time
 until = time.process_time() + 0.01
 while time.process_time() < until: pass

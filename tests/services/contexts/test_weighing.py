@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel.services.contexts.encoding import encode
-from vgd_kernel.services.contexts.keeping import exceeds, rough_size
+from vgd_kernel.services.contexts.persistence import exceeds, rough_size
 
 LONG = {
     "a text": "x" * 2_000_000,

@@ -26,7 +26,7 @@ from vgd_kernel.engine.state.custody import RECEIPTS
 from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
 from vgd_kernel.features.deployments.table_chunks import encode_chunk
 from vgd_kernel.model.runtime.context_stores import REPLICATED
-from vgd_kernel.services.contexts.keeping import StateKeeper
+from vgd_kernel.services.contexts.persistence import StateKeeper
 
 logger = logging.getLogger(__name__)
 

@@ -9,7 +9,7 @@ from vgd_kernel.engine.state.change_tracker import MAX_BYTES, Key
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.runtime.buffering import placeholder
 from vgd_kernel.services.contexts.encoding import encode
-from vgd_kernel.services.contexts.keeping import read_kept
+from vgd_kernel.services.contexts.persistence import read_kept
 from vgd_kernel.services.parcels import Packer, Unpacker, join
 
 _MARK = ":parcel"

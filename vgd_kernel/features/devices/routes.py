@@ -11,7 +11,7 @@ from vgd_server.base import Body, VGDHandler
 from vgd_kernel.features.audit.extension import StoredWatch
 from vgd_kernel.features.deployments.errors import UnknownWorkerError
 from vgd_kernel.features.devices.service import Devices
-from vgd_kernel.services.discretion import RECENT_WRITES
+from vgd_kernel.services.redacted_output import RECENT_WRITES
 
 
 class LabelsBody(Body):

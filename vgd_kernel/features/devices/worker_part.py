@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.hardware import fingerprint_of
 from vgd_kernel.services.cluster.card import WORKER_LOG
-from vgd_kernel.services.discretion import recent_output
+from vgd_kernel.services.redacted_output import recent_output
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.worker.endpoint import Endpoint

@@ -15,7 +15,7 @@ from vgd_kernel.features.jobs.client import JobCalls
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.base_client import Json, url_path
-from vgd_kernel.services.finding import local_servers, servers_with
+from vgd_kernel.services.server_discovery import local_servers, servers_with
 from vgd_kernel.system.paths import relative_path
 
 

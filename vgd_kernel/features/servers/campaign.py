@@ -18,7 +18,7 @@ from vgd_kernel.features.servers.roster import Roster, Status
 from vgd_kernel.features.servers.seat import Address, Seat
 from vgd_kernel.features.servers.sharing import SHARED
 from vgd_kernel.features.servers.term import Term
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.sqlite import UnwritableError
 

@@ -38,7 +38,7 @@ from vgd_kernel.features.servers.seat import Address, Seat, own_folder
 from vgd_kernel.features.servers.sharing import Sharing
 from vgd_kernel.features.servers.term import Term
 from vgd_kernel.model.errors import PlatformError, VgdError
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.clock import boot_clock

@@ -23,7 +23,7 @@ from vgd_kernel.model.registry import GROUP
 KEYWORD = "vgd-nodes"
 """The keyword that identifies node packages in a package index."""
 
-LEAST_HELP_LENGTH = 60
+MIN_HELP_LENGTH = 60
 """The same minimum as for built-in nodes; shorter help cannot cover inputs and outputs."""
 
 _PRIVATE_FILE = re.compile(r"\.env(\..*)?|id_(rsa|ed25519|ecdsa)|.*_cred\.json|\.(netrc|pypirc)")
@@ -119,7 +119,7 @@ def review_type(cls: type[Node], other_types: Collection[str], docs: str) -> Ite
 def _mistakes(cls: type[Node], other_types: Collection[str]) -> Iterator[str]:
     if cls.spec.type in other_types:
         yield "another package already defines this type. Choose a unique name."
-    if len(inspect.cleandoc(cls.__doc__ or "")) < LEAST_HELP_LENGTH:
+    if len(inspect.cleandoc(cls.__doc__ or "")) < MIN_HELP_LENGTH:
         yield (
             "its docstring, which is shown as its help, is too short. Describe its inputs and "
             "outputs."

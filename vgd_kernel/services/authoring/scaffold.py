@@ -14,7 +14,7 @@ from string import Template
 from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import FlowError
 
-MOST_NAME_LENGTH = 60
+MAX_NAME_LENGTH = 60
 
 _FILES = {
     "pyproject.toml": "pyproject.toml",
@@ -48,9 +48,9 @@ def package_files(name: str, known_types: Container[str], year: int) -> dict[str
     Raises:
         FlowError: No package, module or node type can have the name.
     """
-    if not re.fullmatch(r"[a-z][a-z0-9]*([-_][a-z0-9]+)*", name) or len(name) > MOST_NAME_LENGTH:
+    if not re.fullmatch(r"[a-z][a-z0-9]*([-_][a-z0-9]+)*", name) or len(name) > MAX_NAME_LENGTH:
         raise FlowError(
-            f"Invalid name {name!r}. Use at most {MOST_NAME_LENGTH} lowercase letters, digits and "
+            f"Invalid name {name!r}. Use at most {MAX_NAME_LENGTH} lowercase letters, digits and "
             "hyphens, starting with a letter, such as vgd-weather."
         )
     node_type = name.replace("_", "-").removeprefix("vgd-")

@@ -19,18 +19,18 @@ from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.telemetry.events import LogLevel, StatusFill, StatusShape
 from vgd_kernel.nodes.function._python_code import compile_code, is_body
 from vgd_kernel.nodes.function._python_display import PLOTLY
+from vgd_kernel.services.confinement.context_lock import ContextLock
 from vgd_kernel.services.confinement.file_requests import FileRequests
 from vgd_kernel.services.confinement.frames import MESSAGE
 from vgd_kernel.services.confinement.layers import level_of
-from vgd_kernel.services.confinement.meter import beyond
+from vgd_kernel.services.confinement.meter import limit_error
 from vgd_kernel.services.confinement.supervisor import Promise, Supervisor, error_of
-from vgd_kernel.services.confinement.turns import Turns
 from vgd_kernel.services.confinement.zygotes import Zygote
 from vgd_kernel.services.interrupts import interruptible
 from vgd_kernel.system.signals import INTERRUPT
 
-MOST_TIMERS = 10_000
-MOST_CHARACTERS = 10_000
+MAX_TIMERS = 10_000
+MAX_CHARACTERS = 10_000
 
 LINE_BYTES = 4096
 """The amount that a log line, status or error counts toward the output limit."""
@@ -41,7 +41,7 @@ RESTART_S = 1.0
 STOP_S = 3.0
 """Timeout for the node's stop code."""
 
-SHOWN = frozenset({"text/plain", "image/png", "image/jpeg", PLOTLY})
+DISPLAY_TYPES = frozenset({"text/plain", "image/png", "image/jpeg", PLOTLY})
 """Allowed MIME types. HTML, SVG and scripts would run with the viewer's permissions."""
 
 
@@ -57,7 +57,7 @@ class ConfinedNode(Supervisor, Pipeline):
         ctx: Context,
         code: NodeCode,
         *,
-        turns: Turns,
+        turns: ContextLock,
         hidden: Mapping[str, str],
     ) -> None:
         """Start the worker, unless the code does nothing before the first message.
@@ -200,7 +200,7 @@ class ConfinedNode(Supervisor, Pipeline):
 
     def _do_log(self, text: str, level: Any) -> None:
         self._inlet.used_bytes += LINE_BYTES
-        self._ctx.log(str(text)[:MOST_CHARACTERS], level=_one_of(LogLevel, level, "info"))
+        self._ctx.log(str(text)[:MAX_CHARACTERS], level=_one_of(LogLevel, level, "info"))
 
     def _do_print(self, text: str) -> None:
         self._do_log(text, "info")
@@ -209,11 +209,11 @@ class ConfinedNode(Supervisor, Pipeline):
         self._inlet.used_bytes += LINE_BYTES
         self._has_status = True
         fill, shape = _one_of(StatusFill, fill, ""), _one_of(StatusShape, shape, "")
-        self._ctx.status(fill, shape, str(text)[:MOST_CHARACTERS])
+        self._ctx.status(fill, shape, str(text)[:MAX_CHARACTERS])
 
     def _do_display(self, bundle: Mapping[str, Any]) -> None:
         self._inlet.used_bytes += LINE_BYTES
-        shown = {kind: data for kind, data in bundle.items() if kind in SHOWN}
+        shown = {kind: data for kind, data in bundle.items() if kind in DISPLAY_TYPES}
         self._ctx.display(
             shown or {"text/plain": "Sandboxed code can display only text and images."}
         )
@@ -224,8 +224,8 @@ class ConfinedNode(Supervisor, Pipeline):
         self._ctx.state.update(state)
 
     def _do_timer(self, number: int, delay_s: float, repeats: bool) -> None:
-        if len(self._timers) >= MOST_TIMERS:
-            raise beyond("output", f"set more than {MOST_TIMERS:,} timers")
+        if len(self._timers) >= MAX_TIMERS:
+            raise limit_error("output", f"set more than {MAX_TIMERS:,} timers")
         if number in self._timers or not math.isfinite(delay_s):
             raise ValueError(f"a timer after {delay_s} s")
         if not self._is_stopping:

@@ -25,7 +25,7 @@ READY, SEND, DONE, EFFECT, QUESTION = range(3, 8)
 IN_PARTS = 0x80
 """Flag in the kind: large values follow the object as separate parts."""
 
-MOST_BYTES = 1 << 31
+MAX_BYTES = 1 << 31
 
 OUT_OF_MEMORY = 77
 """Exit code of a worker whose code was refused memory."""
@@ -57,7 +57,7 @@ class Codec:
 
     def __init__(self, lend: Lend, borrow: Borrow) -> None:
         """``lend`` returns the handle of an HTTP response, and ``borrow`` resolves one."""
-        self._pack = self.packer(lend, MOST_BYTES, arrow=self.uses_arrow and knows_arrow()).pack
+        self._pack = self.packer(lend, MAX_BYTES, arrow=self.uses_arrow and knows_arrow()).pack
         self._unpack = self.unpacker().unpack
         self._borrow = borrow
 

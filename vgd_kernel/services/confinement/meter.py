@@ -10,8 +10,8 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.model.security.confinement import Policy, SandboxError, Violation
 from vgd_kernel.services.confinement.zygotes import Fork
 
-MOST_THREADS = 64
-MOST_FILES = 1000
+MAX_THREADS = 64
+MAX_FILES = 1000
 
 IDLE_SHARE = 0.1
 """Share of a core that a worker may use indefinitely while it has no job and sends nothing."""
@@ -23,7 +23,7 @@ INTERPRETER_MIB = 256
 """Resident memory beyond the limit: libraries, and pages shared with the zygote."""
 
 
-def beyond(kind: Violation, seen: str, setting: str = "") -> SandboxError:
+def limit_error(kind: Violation, seen: str, setting: str = "") -> SandboxError:
     """Return the error of a worker that was killed at a limit."""
     action = (
         f"Change the code, or increase the sandbox's {setting}." if setting else "Change the code."
@@ -33,9 +33,11 @@ def beyond(kind: Violation, seen: str, setting: str = "") -> SandboxError:
     return error
 
 
-def beyond_memory(policy: Policy) -> SandboxError:
+def memory_error(policy: Policy) -> SandboxError:
     """Return the error of a worker that needed too much memory."""
-    return beyond("memory", f"needed more than {policy.memory_mib} MiB of memory", "memory_mib")
+    return limit_error(
+        "memory", f"needed more than {policy.memory_mib} MiB of memory", "memory_mib"
+    )
 
 
 class Meter:
@@ -69,30 +71,32 @@ class Meter:
             allowance_s = IDLE_SHARE * (now_s - self._looked_s)
             self._cpu_before_s = min(cpu_s, self._cpu_before_s + allowance_s)
         self._looked_s = now_s
-        most_s = max(policy.time_s, LOADING_S if is_loading else 0)
-        most_cpu_s = max(policy.cpu_s, LOADING_CPU_S if is_loading else 0)
-        if threads > MOST_THREADS:
-            return beyond("processes", f"started more than {MOST_THREADS} threads")
+        max_s = max(policy.time_s, LOADING_S if is_loading else 0)
+        max_cpu_s = max(policy.cpu_s, LOADING_CPU_S if is_loading else 0)
+        if threads > MAX_THREADS:
+            return limit_error("processes", f"started more than {MAX_THREADS} threads")
         if resident >> 20 > policy.memory_mib + INTERPRETER_MIB:
-            return beyond_memory(policy)
-        if cpu_s - self._cpu_before_s > most_cpu_s:
-            return beyond("cpu", f"used more than {most_cpu_s:g} s of CPU time", "cpu_s")
-        if job and now_s - self._since_s > most_s:
-            return beyond("time", f"did not return within {most_s:g} s", "time_s")
+            return memory_error(policy)
+        if cpu_s - self._cpu_before_s > max_cpu_s:
+            return limit_error("cpu", f"used more than {max_cpu_s:g} s of CPU time", "cpu_s")
+        if job and now_s - self._since_s > max_s:
+            return limit_error("time", f"did not return within {max_s:g} s", "time_s")
         if _is_overfull(self._fork.scratch, policy.scratch_mib << 20):
-            most = f"{policy.scratch_mib} MiB or {MOST_FILES:,} files"
-            return beyond("output", f"wrote more than {most} to its scratch folder", "scratch_mib")
+            limit = f"{policy.scratch_mib} MiB or {MAX_FILES:,} files"
+            return limit_error(
+                "output", f"wrote more than {limit} to its scratch folder", "scratch_mib"
+            )
         return None
 
 
-def _is_overfull(scratch: str, most_bytes: int) -> bool:
+def _is_overfull(scratch: str, max_bytes: int) -> bool:
     folders, files, size = [scratch], 0, 0
     while folders:
         try:
             with os.scandir(folders.pop()) as entries:
                 for entry in entries:
                     files, size = files + 1, size + entry.stat(follow_symlinks=False).st_size
-                    if files > MOST_FILES or size > most_bytes:
+                    if files > MAX_FILES or size > max_bytes:
                         return True
                     if entry.is_dir(follow_symlinks=False):
                         folders.append(entry.path)

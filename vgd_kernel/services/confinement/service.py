@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -14,19 +15,51 @@ from vgd_kernel.model.python.environment import installation_of
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.confinement import NodeCode, Policy
 from vgd_kernel.services.confinement.confined_node import ConfinedNode
+from vgd_kernel.services.confinement.context_lock import ContextLock
 from vgd_kernel.services.confinement.environment_nodes import (
     ConfinedEnvironmentNode,
     TrustedEnvironmentNode,
 )
 from vgd_kernel.services.confinement.layers import WITHOUT_FORK, Layers, refusal
-from vgd_kernel.services.confinement.place import Place
-from vgd_kernel.services.confinement.turns import Turns
+from vgd_kernel.services.confinement.supervisor import Supervisor
 from vgd_kernel.services.confinement.view import View
 from vgd_kernel.services.confinement.zygotes import Zygote, zygote_of
 from vgd_kernel.system.host import CAN_FORK
 
 TABLES = ("numpy", "numpy.random", "pandas", "pyarrow")
 """Imported by a second zygote, whose workers run the code that names one of them."""
+
+
+class ServiceWorker(Supervisor):
+    """A sandboxed worker that holds one object for a service and calls functions on it.
+
+    Implements `vgd_kernel.model.security.confinement.ConfinedPlace`.
+    """
+
+    def __init__(
+        self, zygote: Zygote, policy: Policy, make: Callable[..., Any], arguments: Sequence[Any]
+    ) -> None:
+        """``make(*arguments)`` creates the object in each new worker."""
+        super().__init__(zygote, policy)
+        self._make = {"call": "make", "function": _name(make), "arguments": list(arguments)}
+        self._turn = asyncio.Lock()
+
+    def _opening(self) -> dict[str, Any]:
+        return self._make
+
+    async def call(self, function: Callable[..., Any], /, *arguments: Any) -> Any:
+        """See `ConfinedPlace`; a call that is cancelled before its turn is not made."""
+        async with self._turn:
+            request = self._request("call", function=_name(function), arguments=list(arguments))
+            return await request.result()
+
+
+def _name(function: Callable[..., Any]) -> str:
+    if "<" in function.__qualname__:
+        raise TypeError(
+            f"{function.__qualname__} has no importable name, so a worker cannot load it"
+        )
+    return f"{function.__module__}:{function.__qualname__}"
 
 
 class ForkedSandboxes:
@@ -38,14 +71,14 @@ class ForkedSandboxes:
         self._variables = variables or {}
         self._bubblewrap = bubblewrap
         self.current_variables: Callable[[], Mapping[str, str]] = lambda: self._variables
-        self._turns: WeakValueDictionary[str, Turns] = WeakValueDictionary()
+        self._turns: WeakValueDictionary[str, ContextLock] = WeakValueDictionary()
 
     def handler(self, ctx: Context, policy: Policy, code: NodeCode) -> Receive:
         """See `Sandboxes`."""
         has_tables = any(name in code.source or name in code.on_start for name in TABLES)
         visible = policy.visible(self._variables)
         hidden = {name: value for name, value in self._variables.items() if name not in visible}
-        turns = self._turns.setdefault(platform(ctx).run_id, Turns())
+        turns = self._turns.setdefault(platform(ctx).run_id, ContextLock())
         if (own := installation_of(ctx)) is None:
             zygote = self._zygote(policy, View(TABLES if has_tables else ()))
             return ConfinedNode(zygote, policy, ctx, code, turns=turns, hidden=hidden)
@@ -72,10 +105,12 @@ class ForkedSandboxes:
         modules: Sequence[str] = (),
         readable: Sequence[Any] = (),
         writable: Sequence[Any] = (),
-    ) -> Place:
+    ) -> ServiceWorker:
         """See `Sandboxes`."""
         view = View(tuple(modules), _absolute(readable), _absolute(writable))
-        return Place(self._zygote(policy, view), replace(policy, confined=True), make, arguments)
+        return ServiceWorker(
+            self._zygote(policy, view), replace(policy, confined=True), make, arguments
+        )
 
     async def layers(self) -> Layers:
         """Start a worker and return the isolation layers that are active in it.

@@ -21,14 +21,13 @@ from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.model.runtime.pipeline import Ticket
 from vgd_kernel.model.security.confinement import CodeError, Policy, SandboxError, Violation
 from vgd_kernel.services.confinement import frames
-from vgd_kernel.services.confinement.connection import Inlet, Outlet
+from vgd_kernel.services.confinement.connection import Answers, FrameReader, SocketWriter, connect
 from vgd_kernel.services.confinement.layers import Layers, refusal
-from vgd_kernel.services.confinement.meter import Meter, beyond, beyond_memory
-from vgd_kernel.services.confinement.questions import Answers, connect
+from vgd_kernel.services.confinement.meter import Meter, limit_error, memory_error
 from vgd_kernel.services.confinement.zygotes import Fork, Zygote
 from vgd_kernel.system import posix
 
-BUSY_LOOK_S, IDLE_LOOK_S = 0.05, 1.0
+BUSY_CHECK_S, IDLE_CHECK_S = 0.05, 1.0
 
 _OPENING = 0xFFFFFFFF
 """Number of the first job of each worker."""
@@ -130,7 +129,7 @@ class Supervisor:
             self._unsent.clear()
             if self._is_idle:
                 self._timer.cancel()
-                self._look_later(BUSY_LOOK_S)
+                self._look_later(BUSY_CHECK_S)
 
     def _request(self, call: str, /, **arguments: Any) -> Promise:
         promise = Promise()
@@ -195,11 +194,11 @@ class Supervisor:
 
     def _attach(self, fork: Fork) -> None:
         self.fork, self._is_confined = fork, False
-        self._outlet, self._answers = Outlet(fork.channel), Answers(fork.answers, self._codec)
-        most_bytes = self._policy.output_mib << 20 if self.is_limited else sys.maxsize
-        self._inlet = Inlet(fork.channel, most_bytes, self._take, self._hang_up)
+        self._outlet, self._answers = SocketWriter(fork.channel), Answers(fork.answers, self._codec)
+        max_bytes = self._policy.output_mib << 20 if self.is_limited else sys.maxsize
+        self._inlet = FrameReader(fork.channel, max_bytes, self._take, self._hang_up)
         self._meter = Meter(fork, self._policy)
-        self._look_later(BUSY_LOOK_S)
+        self._look_later(BUSY_CHECK_S)
 
     def _kill(self, verdict: FlowError | None) -> None:
         """Kill the worker. Without a ``verdict``, its exit code determines the error."""
@@ -216,21 +215,21 @@ class Supervisor:
 
     def _hang_up(self, is_flood: bool) -> None:
         seen = f"produced more than {self._policy.output_mib} MiB of output at once"
-        self._kill(beyond("output", seen, "output_mib") if is_flood else None)
+        self._kill(limit_error("output", seen, "output_mib") if is_flood else None)
 
     def _cause_of_death(self, code: int | None) -> SandboxError:
         if code == frames.OUT_OF_MEMORY:
-            return beyond_memory(self._policy)
+            return memory_error(self._policy)
         if code == -posix.SIGSYS:
             tried = "start, signal or trace a process, or to change the system"
-            return beyond("system", f"made a forbidden system call (to {tried})")
+            return limit_error("system", f"made a forbidden system call (to {tried})")
         how = f"with exit code {code}"
         if code is None or code < 0:
             how = "with its zygote" if code is None else f"on a signal: {signal.strsignal(-code)}"
         return SandboxError(f"The sandbox process exited {how}. A new one takes over.", "crash")
 
     def _look_later(self, delay_s: float) -> None:
-        self._is_idle = delay_s == IDLE_LOOK_S
+        self._is_idle = delay_s == IDLE_CHECK_S
         self._timer = asyncio.get_running_loop().call_later(delay_s, self._look)
 
     def _look(self) -> None:
@@ -240,7 +239,7 @@ class Supervisor:
         has_sent, self._has_sent = self._has_sent, False
         if not job and self._is_idle:
             self._inlet.used_bytes = 0
-        self._look_later(BUSY_LOOK_S if job else IDLE_LOOK_S)
+        self._look_later(BUSY_CHECK_S if job else IDLE_CHECK_S)
         verdict = self._meter.look(job, is_loading=not self._is_open, has_sent=has_sent)
         if verdict is not None:
             self._kill(verdict)
@@ -270,7 +269,7 @@ class Supervisor:
         except SandboxError as error:
             self._kill(error)
         except Exception as error:  # noqa: BLE001 - the boundary of a peer that is not trusted
-            self._kill(beyond("crash", f"sent unreadable data ({error!r:.200})"))
+            self._kill(limit_error("crash", f"sent unreadable data ({error!r:.200})"))
         return None
 
     def _ready(self, layers: Layers) -> None:

@@ -19,8 +19,8 @@ from pathlib import Path
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.services.confinement.orders import FORK, ORDER, REAP, REPLY
 from vgd_kernel.services.confinement.view import View, import_path
+from vgd_kernel.services.confinement.zygote_protocol import FORK, ORDER, REAP, REPLY
 from vgd_kernel.system import posix
 from vgd_kernel.system.process import DEVNULL, last_lines, run, spawn, wait_or_kill
 
@@ -106,10 +106,10 @@ class Zygote:
             OSError: There can be none.
         """
         order = ORDER.pack(FORK, policy.memory_mib << 20, policy.scratch_mib << 20)
-        (channel, theirs), (answers, also_theirs) = socket.socketpair(), socket.socketpair()
+        (channel, child_end), (answers, child_answers) = socket.socketpair(), socket.socketpair()
         try:
-            with self._lock, theirs, also_theirs:
-                descriptors = (theirs.fileno(), also_theirs.fileno())
+            with self._lock, child_end, child_answers:
+                descriptors = (child_end.fileno(), child_answers.fileno())
                 try:
                     pid, number = self._ask(order, descriptors)
                 except ConnectionError:  # it had been idle, or was killed
@@ -166,22 +166,22 @@ class Zygote:
 
     def _launch(self, bubblewrap: str | None) -> None:
         folder = str(Path(tempfile.mkdtemp(prefix="vgd-sandbox-")).resolve())
-        control, theirs = socket.socketpair()
+        control, child_end = socket.socketpair()
         control.settimeout(ANSWER_S)
         view = self._view
         paths = view.all_readable(), view.writable
         path = [*import_path(), *filter(None, sys.path if view.is_trusted else ())]
         arguments = json.dumps(
-            [path, theirs.fileno(), folder, view.modules, *paths, view.is_trusted]
+            [path, child_end.fileno(), folder, view.modules, *paths, view.is_trusted]
         )
         wrapping = view.wrapping(bubblewrap, folder) if bubblewrap else []
         with tempfile.TemporaryFile() as errors:
-            with theirs:
+            with child_end:
                 process = spawn(
                     [*wrapping, sys.executable, "-I", "-c", _START, arguments],
                     stdout=DEVNULL,
                     stderr=errors,
-                    pass_fds=(theirs.fileno(),),
+                    pass_fds=(child_end.fileno(),),
                     env=self._variables,
                 )
             self._running = process, control, folder

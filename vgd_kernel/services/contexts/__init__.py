@@ -1,10 +1,10 @@
 """Persistent context stores (Node-RED's JSON files, SQLite) and saved run state."""
 
 from vgd_kernel.services.contexts.config import ContextSettings, ContextStoreSettings
-from vgd_kernel.services.contexts.keeping import FileKeeper, StateKeeper
 from vgd_kernel.services.contexts.local_files import LocalFiles
-from vgd_kernel.services.contexts.opening import ContextStores
+from vgd_kernel.services.contexts.persistence import FileKeeper, StateKeeper
 from vgd_kernel.services.contexts.sqlite_store import SqliteStore
+from vgd_kernel.services.contexts.stores import ContextStores
 
 __all__ = (
     "ContextSettings",

@@ -34,7 +34,7 @@ def encode(value: Any) -> bytes:
             value, default=extend, strict_types=True, unicode_errors="strict"
         )
     except UnicodeEncodeError:
-        return _encode_halves(value)
+        return _encode_surrogates(value)
     except (ValueError, RecursionError):
         raise ValueError("it is nested too deeply or contains itself") from None
     except (TypeError, OverflowError) as error:
@@ -74,7 +74,7 @@ def extend(value: Any, encode: Encode = encode) -> Any:
     if (own := native_value(value, zone=None)) is not value:
         return extend(own, encode) if type(own) in _WRITERS else own
     kind = type(value)
-    plain = next((made for made in _BASES if issubclass(kind, made)), None)
+    plain = next((base for base in _BASES if issubclass(kind, base)), None)
     if plain is None:
         raise TypeError(f"a {kind.__module__}.{kind.__qualname__} cannot be stored")
     return plain(value)
@@ -136,14 +136,14 @@ def restore(code: int, data: bytes, decode: Decode = decode) -> Any:
     return read(data, decode)
 
 
-def _encode_halves(value: Any) -> bytes:
+def _encode_surrogates(value: Any) -> bytes:
     try:
-        return encode(without_halves(value))
+        return encode(escape_surrogates(value))
     except RecursionError:
         raise ValueError("it is nested too deeply or contains itself") from None
 
 
-def without_halves(value: Any) -> Any:
+def escape_surrogates(value: Any) -> Any:
     """Return a value with strings that contain lone surrogates replaced by extensions."""
     import msgpack
 
@@ -154,7 +154,7 @@ def without_halves(value: Any) -> Any:
             return msgpack.ExtType(_TEXT, value.encode("utf-8", "surrogatepass"))
         return value
     if isinstance(value, dict):
-        return {without_halves(key): without_halves(item) for key, item in value.items()}
+        return {escape_surrogates(key): escape_surrogates(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [without_halves(item) for item in value]
+        return [escape_surrogates(item) for item in value]
     return value

@@ -43,7 +43,7 @@ class SqliteStore:
         for (store, scope, key), data in self._file.load().items():
             if store == name:
                 self._take(scope, key, data)
-        self._kept = {scope: set(values) for scope, values in self.values.items()}
+        self._stored_keys = {scope: set(values) for scope, values in self.values.items()}
         self._writer: WriteBehind[Key] = WriteBehind(
             f"the context store {name} in {path}",
             self._encode,
@@ -59,12 +59,12 @@ class SqliteStore:
 
     def changed(self, scope: ScopeId, key: Any) -> None:
         """Write the value later."""
-        self._kept.setdefault(scope, set()).add(str(key))
+        self._stored_keys.setdefault(scope, set()).add(str(key))
         self._writer.mark((self._name, scope, str(key)))
 
     def removed(self, scope: ScopeId) -> None:
         """Delete the values of the scope later."""
-        for key in self._kept.pop(scope, ()):
+        for key in self._stored_keys.pop(scope, ()):
             self._writer.mark((self._name, scope, key))
 
     def _encode(self, key: Key) -> bytes | None:

@@ -51,12 +51,12 @@ class ValueFile:
         Raises:
             sqlite3.Error: The disk is full, or the file is held too long by others.
         """
-        kept = [(*map(_bytes, key), value) for key, value in batch.items() if value is not None]
-        gone = [tuple(map(_bytes, key)) for key, value in batch.items() if value is None]
+        rows = [(*map(_bytes, key), value) for key, value in batch.items() if value is not None]
+        deleted = [tuple(map(_bytes, key)) for key, value in batch.items() if value is None]
         with self._database.transaction() as connection:
-            connection.executemany("INSERT OR REPLACE INTO value VALUES (?, ?, ?, ?)", kept)
+            connection.executemany("INSERT OR REPLACE INTO value VALUES (?, ?, ?, ?)", rows)
             connection.executemany(
-                "DELETE FROM value WHERE store = ? AND scope = ? AND key = ?", gone
+                "DELETE FROM value WHERE store = ? AND scope = ? AND key = ?", deleted
             )
 
     def close(self) -> None:

@@ -115,7 +115,7 @@ class WriteBehind(Generic[KeyT]):
         if not self._failing:
             logger.error(
                 "Cannot write %s: %s The values stay in memory. Retrying every %g s.",
-                self._what, told(error), RETRY_S,
+                self._what, describe_failure(error), RETRY_S,
             )  # fmt: skip
         self._failing = True
         if self._timer is None:
@@ -134,7 +134,7 @@ class WriteBehind(Generic[KeyT]):
         return written
 
 
-def told(error: Exception) -> str:
+def describe_failure(error: Exception) -> str:
     """Return the cause of a write failure, with advice."""
     if isinstance(error, PlatformError):
         return str(error)

@@ -29,10 +29,10 @@ from vgd_kernel.system import patches
 if TYPE_CHECKING:
     from vgd_kernel.services.heavy.pickling import Packed
 
-APART_BYTES = 1_000_000
+SCATTER_BYTES = 1_000_000
 """Larger values are scattered to a worker instead of being embedded in the task."""
 
-PATIENCE_S = 3.0
+WORKER_WAIT_S = 3.0
 """Time to wait for a worker with the required labels or resources before reporting it."""
 
 CONNECT_LIMIT_S = 5.0
@@ -149,8 +149,8 @@ class ClusterTasks:
         loop = asyncio.get_running_loop()
 
         def here(call: Callable[[Any], None]) -> Callable[[Any], None]:
-            def tell_here(told: Any) -> None:
-                loop.call_soon_threadsafe(call, told)
+            def tell_here(event: Any) -> None:
+                loop.call_soon_threadsafe(call, event)
 
             return tell_here
 
@@ -160,12 +160,12 @@ class ClusterTasks:
             where["workers"], labels = list(workers), None
         task = _task(client, work, value, where, here(tell), dict(labels or {}))
         if hear is not None:
-            task = _heard(client, key, here(hear), task)
+            task = _with_events(client, key, here(hear), task)
         return await asyncio.wrap_future(
             asyncio.run_coroutine_threadsafe(task, client.loop.asyncio_loop)
         )
 
-    def _connected(self, asked_s: float) -> Any:
+    def _connected(self, requested_s: float) -> Any:
         """Return a connected client for a request that was made at the given time."""
         from vgd_kernel.services.cluster.dask_import import import_distributed
 
@@ -182,7 +182,7 @@ class ClusterTasks:
                         "the flow, or run the node in a process."
                     ) from None
         if self._address != address or self._client.status not in ("running", "connecting"):
-            if asked_s < self._failed_s:  # it has waited for an attempt already
+            if requested_s < self._failed_s:  # it has waited for an attempt already
                 raise PlatformError(self._failure)
             self._disconnect()
             self._client, self._address = self._connect(distributed, address), address
@@ -276,7 +276,7 @@ async def _submitted(
 
     direct = await _reaches_workers(client)
     sent: Any = value
-    if sizeof(value) > APART_BYTES:
+    if sizeof(value) > SCATTER_BYTES:
         (sent,) = await client.scatter([value], hash=False, direct=direct)
     future = client.submit(perform_task, work, sent, arrow=knows_arrow(), pure=False, **where)
     looking = asyncio.ensure_future(_look_for_worker(client, where["resources"], tell))
@@ -314,7 +314,7 @@ async def _reaches_workers(client: Any) -> bool:
     return _REACHING[client]
 
 
-async def _heard(
+async def _with_events(
     client: Any, key: str, hear: Callable[[Any], None], task: Coroutine[Any, Any, Any]
 ) -> Any:
     """Await a task while forwarding the events that it logs."""
@@ -333,8 +333,8 @@ async def _avoiding_reserved(client: Any) -> list[str]:
     """
     from vgd_kernel.services.cluster.card import unreserved
 
-    asked_s, identity = _IDENTITIES.get(client, (0.0, None))
-    if identity is None or time.monotonic() - asked_s > _IDENTITY_FRESH_S:
+    requested_s, identity = _IDENTITIES.get(client, (0.0, None))
+    if identity is None or time.monotonic() - requested_s > _IDENTITY_FRESH_S:
         identity = await client.scheduler.identity()
         _IDENTITIES[client] = time.monotonic(), identity
     addresses, workers = unreserved(identity), identity["workers"]
@@ -353,39 +353,39 @@ async def _labelled(client: Any, labels: Mapping[str, str]) -> list[str]:
     """
     from vgd_kernel.services.cluster.card import describe_labels, read_cards
 
-    until_s = time.monotonic() + PATIENCE_S
+    until_s = time.monotonic() + WORKER_WAIT_S
     while True:
         cards = read_cards(await client.scheduler.identity())
-        found = [card.name for card in cards if card.matches(labels)]
-        if found:
-            return found
+        names = [card.name for card in cards if card.matches(labels)]
+        if names:
+            return names
         if time.monotonic() > until_s:
-            wanted = describe_labels(labels)
-            if not wanted:
+            required = describe_labels(labels)
+            if not required:
                 raise PlatformError(
                     "All workers are reserved for work that requires their labels. Require one of "
                     "those labels, or start another worker: vgd worker"
                 )
             raise PlatformError(
-                f"None of the {len(cards)} workers has {wanted}. Workers that only dial out run no "
+                f"None of the {len(cards)} workers has {required}. Workers that only dial out run no "
                 "Dask tasks or jobs. Start one that the server can reach: vgd worker "
-                f"--label {wanted.replace(', ', ' --label ')}"
+                f"--label {required.replace(', ', ' --label ')}"
             )
-        await asyncio.sleep(PATIENCE_S / 10)
+        await asyncio.sleep(WORKER_WAIT_S / 10)
 
 
 async def _look_for_worker(
     client: Any, resources: Mapping[str, float], tell: Callable[[str], None]
 ) -> None:
     """Warn after a delay if no worker has a task's resources; Dask would wait silently."""
-    await asyncio.sleep(PATIENCE_S)
+    await asyncio.sleep(WORKER_WAIT_S)
     workers = (await client.scheduler.identity())["workers"].values()
     offers = [worker.get("resources", {}) for worker in workers]
     if any(all(offer.get(k, 0) >= v for k, v in resources.items()) for offer in offers):
         return
-    wanted = " ".join(f"{key}={amount:g}" for key, amount in resources.items())
+    required = " ".join(f"{key}={amount:g}" for key, amount in resources.items())
     tell(
         f"its task is waiting: none of the {len(offers)} workers in the Dask cluster has "
-        f"{wanted or 'a thread for it'}. It continues when one joins: vgd worker"
-        + "".join(f" --resources {part}" for part in wanted.split())
+        f"{required or 'a thread for it'}. It continues when one joins: vgd worker"
+        + "".join(f" --resources {part}" for part in required.split())
     )

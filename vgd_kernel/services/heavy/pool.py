@@ -124,12 +124,12 @@ class Pool:
         finally:
             with self._lock:
                 held.clear()
-                ours = process in self._processes
-                if ours and not process.has_ended:
+                is_pooled = process in self._processes
+                if is_pooled and not process.has_ended:
                     self._idle.append(process)
                 else:
                     self._processes.discard(process)
-            if ours and process.has_ended:
+            if is_pooled and process.has_ended:
                 process.close()
 
 

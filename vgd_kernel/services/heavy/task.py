@@ -21,8 +21,8 @@ def perform_task(work: bytes, value: Packed, *, arrow: bool) -> Packed:
     """
     if not patches.runs.users:  # a plain Dask worker, rather than one in the user's kernel
         patches.isolate_tls_errors()
-    given = value.open()
-    return Packed(*pack(_computed(perform(load_work(work), given)), arrow=arrow))
+    argument = value.open()
+    return Packed(*pack(_computed(perform(load_work(work), argument)), arrow=arrow))
 
 
 def _computed(result: Any) -> Any:

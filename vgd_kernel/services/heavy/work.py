@@ -13,11 +13,11 @@ from vgd_kernel.model.net.http import HttpResponse
 Work = Callable[[Any], Any]
 
 
-MOST_WORKS = 64
+MAX_CACHED = 64
 """Number of unpickled functions that a process caches, along with their loaded state."""
 
 
-@lru_cache(MOST_WORKS)
+@lru_cache(MAX_CACHED)
 def load_work(packed: bytes) -> Work:
     """Return a function that came as bytes.
 

@@ -8,7 +8,7 @@ V8_BYTES = 1_600_000_000_000
 """Address space that V8 reserves, at most; it uses little of it. Without it V8 ends the process."""
 
 
-def lacking() -> str:
+def address_space_problem() -> str:
     """Return why JavaScript cannot run here, as a sentence; empty when it can."""
     limit = address_limit_bytes()
     if limit >= V8_BYTES:

@@ -21,7 +21,7 @@ from vgd_kernel.model.errors import (
     PlatformError,
 )
 from vgd_kernel.model.services import JavaScript
-from vgd_kernel.services.javascript.address_space import lacking
+from vgd_kernel.services.javascript.address_space import address_space_problem
 from vgd_kernel.services.javascript.direct import DirectV8
 from vgd_kernel.services.javascript.guard import Guard
 from vgd_kernel.services.javascript.libraries import load_library, part
@@ -67,7 +67,7 @@ def _new_v8(memory_bytes: int) -> V8:
         PlatformError: mini-racer is not installed, or another version than is known here; or V8
             would end this process.
     """
-    if why := lacking():
+    if why := address_space_problem():
         raise PlatformError(why)
     try:
         functions = native()

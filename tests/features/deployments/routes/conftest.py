@@ -9,7 +9,7 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.cli.remote import talking_to
 from vgd_kernel.features.deployments import client as client_rollouts
 from vgd_kernel.features.deployments.rollouts import service
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 
 
 @pytest.fixture

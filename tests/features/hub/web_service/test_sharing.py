@@ -23,8 +23,8 @@ from vgd_kernel.features.hub.web_service.sharing import Sharing
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.notebook import server as notebook_server
-from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.rights import RightsSettings
+from vgd_kernel.services.server_discovery import ServerPlace
 
 ACCESS = "access:services!service=vgd"
 PEOPLE = {

@@ -195,8 +195,8 @@ def _plan(hub: HubNote, arguments: argparse.Namespace) -> int:
 
 def _by_job(folder: Path, arguments: argparse.Namespace) -> int:
     from vgd_kernel.services.client import Client
-    from vgd_kernel.services.finding import path_on_server
     from vgd_kernel.services.local_zone import with_zone
+    from vgd_kernel.services.server_discovery import path_on_server
 
     client = remote.space(arguments.space) if arguments.space else Client.connect(
         whole_environment(), near=folder

@@ -180,7 +180,7 @@ def _run_worker(
     arguments: argparse.Namespace, labels: dict[str, str], resources: dict[str, float]
 ) -> int:
     from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
-    from vgd_kernel.services.discretion import print_no_secrets
+    from vgd_kernel.services.redacted_output import print_no_secrets
     from vgd_kernel.services.telemetry.logs import json_handler
     from vgd_kernel.settings import (
         drop_secret_variables,

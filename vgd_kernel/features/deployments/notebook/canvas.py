@@ -23,7 +23,7 @@ from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.notebook.desk import Desk, RemoteRun
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.server import connect, known_server
-from vgd_kernel.services.finding import path_on_server
+from vgd_kernel.services.server_discovery import path_on_server
 from vgd_kernel.system.rpc import PendingRequests
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from yarl import URL
 from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 
 if TYPE_CHECKING:
     import aiohttp

@@ -28,7 +28,7 @@ from vgd_server.people import HEADER
 from yarl import URL
 
 from vgd_kernel.model.errors import PeerError, VgdError
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 
 if TYPE_CHECKING:
     import aiohttp

@@ -21,7 +21,7 @@ from vgd_kernel.features.deployments.routes.page_proxy import Upstream, tickets_
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.http import ANY_ADDRESS
 
 _PATH = r"^(/[\w~@+-][\w.~@+-]*)*$"

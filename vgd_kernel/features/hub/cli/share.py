@@ -10,7 +10,7 @@ from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.hub.sharing import KINDS, LEVELS
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.finding import path_on_server
+from vgd_kernel.services.server_discovery import path_on_server
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

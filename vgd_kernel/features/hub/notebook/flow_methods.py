@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.features.jobs.notebook.flow_methods import FlowJobs
 from vgd_kernel.notebook.server import connect
-from vgd_kernel.services.finding import path_on_server
+from vgd_kernel.services.server_discovery import path_on_server
 
 if TYPE_CHECKING:
     from vgd_kernel.features.hub.notebook.sharing import Shares

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.hub.usage import views
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.finding import find_hub
+from vgd_kernel.services.server_discovery import find_hub
 from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:

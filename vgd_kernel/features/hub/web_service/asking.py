@@ -18,8 +18,8 @@ from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.features.hub.web_service.sharing import Sharing
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.rights import granted
-from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.rights import RightsSettings
+from vgd_kernel.services.server_discovery import ServerPlace
 
 User = dict[str, Any]
 """A user as the hub describes them: ``name``, ``groups``, ``scopes``."""

@@ -23,7 +23,7 @@ from vgd_kernel.features.hub.usage.limits import table_json
 from vgd_kernel.features.hub.usage.of_hub import ASK_EVERY_S, HubUsage, SpaceReport
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.files import atomic_writer
 from vgd_kernel.system.sqlite import lock
 from vgd_kernel.system.tasks import TaskSet

@@ -31,7 +31,7 @@ from vgd_kernel.features.hub.web_service.share_routes import (
 )
 from vgd_kernel.features.jobs.routes.report_page import POLICY, no_report_page
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 
 GUEST_ROUTES = guests.GuestRoutes(templates())
 

@@ -22,7 +22,7 @@ from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.features.hub.web_service.owners import HubUser
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 
 ANSWER_S = 30.0
 

@@ -23,8 +23,8 @@ from vgd_kernel.features.hub.web_service.relay import Relay
 from vgd_kernel.features.hub.web_service.space_pods import SpacePod, SpacePods
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.headless import HeadlessServer, Order
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.settings import Settings
 from vgd_kernel.system.tasks import cancel_and_wait, every
 

@@ -29,7 +29,7 @@ from vgd_server.pod import PORT
 from vgd_kernel.features.kubernetes.api import Json, KubernetesApi, KubernetesError, manifest
 from vgd_kernel.features.kubernetes.operator.manifests import HTTP_PORT, chart_options
 from vgd_kernel.model.errors import PlatformError, ServerError
-from vgd_kernel.services.finding import ServerPlace
+from vgd_kernel.services.server_discovery import ServerPlace
 
 SPACE_LABEL = "visualgriddev.io/space"
 

@@ -19,7 +19,7 @@ from vgd_kernel.features.hub.routes.usage import span_of
 from vgd_kernel.features.hub.usage.limits import LimitError, Limits, limit_change, table_json
 from vgd_kernel.features.hub.web_service.asking import FromHub
 from vgd_kernel.features.hub.web_service.chores import Chores
-from vgd_kernel.services.finding import WHOLE_HUB
+from vgd_kernel.services.server_discovery import WHOLE_HUB
 
 NEEDED = "spaces:change"
 

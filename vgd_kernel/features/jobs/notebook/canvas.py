@@ -6,7 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.notebook.server import connect, known_server
-from vgd_kernel.services.finding import path_on_server
+from vgd_kernel.services.server_discovery import path_on_server
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.desk import Desk

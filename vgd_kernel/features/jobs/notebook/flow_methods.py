@@ -19,7 +19,7 @@ from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.notebook.server_software import check_server
-from vgd_kernel.services.finding import path_on_server
+from vgd_kernel.services.server_discovery import path_on_server
 from vgd_kernel.system.files import write_atomic
 
 if TYPE_CHECKING:

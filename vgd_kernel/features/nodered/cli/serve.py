@@ -25,7 +25,7 @@ from vgd_kernel.system.signals import on_stop_request
 
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.admin import ServedRuntime
-    from vgd_kernel.services.headless import Waiting
+    from vgd_kernel.services.headless import PrestartedServer
     from vgd_kernel.settings import Settings
 from vgd_kernel.cli.terminal import visible
 from vgd_kernel.system.tasks import cancel_and_wait
@@ -128,7 +128,7 @@ def run(arguments: argparse.Namespace) -> int:
         if not CAN_REPLACE_PROCESS:
             raise PlatformError("JupyterHub does not support Windows, so run it on Linux.")
         os.execv(sys.executable, (sys.executable, "-P", "-m", "vgd_server.hub"))  # noqa: S606 - no shell is meant
-    from vgd_kernel.services.discretion import print_no_secrets
+    from vgd_kernel.services.redacted_output import print_no_secrets
 
     print_no_secrets()
     waiting = _spawn_early(arguments)
@@ -140,7 +140,7 @@ def run(arguments: argparse.Namespace) -> int:
     return 0
 
 
-def _spawn_early(arguments: argparse.Namespace) -> list[Waiting]:
+def _spawn_early(arguments: argparse.Namespace) -> list[PrestartedServer]:
     """Return the process of jobs and deployments, if there is to be one, while it imports."""
     folder = Path(arguments.folder or "")
     if arguments.file or not folder.is_dir() or importlib.util.find_spec("jupyter_server") is None:
@@ -150,7 +150,7 @@ def _spawn_early(arguments: argparse.Namespace) -> list[Waiting]:
     return [spawn(str(folder.resolve()))]
 
 
-async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
+async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer]) -> None:
     from vgd_kernel.engine.lifecycle.gc_control import collector
     from vgd_kernel.features.nodered.admin.metrics import runtime_samples
     from vgd_kernel.features.nodered.flows_file import open_runtime
@@ -158,7 +158,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
     from vgd_kernel.features.nodered.runtime.projects import find_project
     from vgd_kernel.features.nodered.settings_js import apply_settings_js, read_settings_js
     from vgd_kernel.model.registry import installed
-    from vgd_kernel.services.javascript.address_space import lacking
+    from vgd_kernel.services.javascript.address_space import address_space_problem
     from vgd_kernel.services.telemetry.metrics_port import metrics_port
     from vgd_kernel.settings import drop_secret_variables, read_settings, whole_environment
 
@@ -207,7 +207,7 @@ async def _serve(arguments: argparse.Namespace, waiting: list[Waiting]) -> None:
         folder.resolve(), flows and flows.resolve(), node_red=node_red, project=project
     )
     logger.info("Flows file: %s", files.flows)
-    if why := lacking():
+    if why := address_space_problem():
         logger.warning("%s", why)
     serve = settings[ServeSettings]
     if settings.rights.users and serve.admin and not serve.is_guarded:
@@ -279,7 +279,7 @@ async def _keep_platform(
     environment: dict[str, str],
     served: ServedRuntime,
     folder: Path,
-    waiting: list[Waiting],
+    waiting: list[PrestartedServer],
 ) -> None:
     """Keep the process of jobs and deployments running, where Jupyter Server is installed."""
     if importlib.util.find_spec("jupyter_server") is None:

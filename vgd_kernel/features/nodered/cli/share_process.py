@@ -43,7 +43,7 @@ def _equip(setup: Mapping[str, Any]) -> tuple[Registry, RunOptions]:
 async def _serve(descriptor: int) -> None:
     from vgd_kernel.features.nodered.processes.link import Link
     from vgd_kernel.features.nodered.processes.share import LinkLog, Share
-    from vgd_kernel.services.discretion import print_no_secrets
+    from vgd_kernel.services.redacted_output import print_no_secrets
 
     print_no_secrets()
     link = Link()

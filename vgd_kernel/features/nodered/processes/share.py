@@ -24,7 +24,7 @@ from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
-from vgd_kernel.services.contexts.keeping import IDLE_SHARE
+from vgd_kernel.services.contexts.persistence import IDLE_SHARE
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.readings import read_process
 

@@ -11,7 +11,7 @@ from vgd_kernel.engine.state.contexts import MEMORY
 from vgd_kernel.features.nodered.runtime import RuntimeFiles
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts import ContextStores
-from vgd_kernel.services.contexts.keeping import read_kept, state_file
+from vgd_kernel.services.contexts.persistence import read_kept, state_file
 from vgd_kernel.services.contexts.value_file import Key, ValueFile
 
 logger = logging.getLogger(__name__)

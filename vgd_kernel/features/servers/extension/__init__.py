@@ -11,7 +11,7 @@ from vgd_server.keeper import PlatformKeeper
 
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.services.finding import note_holder
+from vgd_kernel.services.server_discovery import note_holder
 from vgd_kernel.services.store import StateInUseError
 from vgd_kernel.services.store.store import is_replica
 from vgd_kernel.system.sqlite import lock

@@ -32,9 +32,9 @@ from vgd_kernel.features.servers.term import PATIENCE, NoTerm, Term
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.cluster.dask_import import import_distributed
-from vgd_kernel.services.finding import ServerPlace
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.identity import KEY
+from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.settings import Settings, identity_folder, secrets_folder, security_folder
 from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.files import write_private

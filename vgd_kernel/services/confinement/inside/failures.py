@@ -13,9 +13,9 @@ from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.reporting.reports import STACK_FRAMES
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError, Violation, how_to_grant
-from vgd_kernel.services.confinement.inside.manners import RefusedError
+from vgd_kernel.services.confinement.inside.hooks import RefusedError
 
-MOST_CHARACTERS = 10_000
+MAX_CHARACTERS = 10_000
 
 _NATIVE = (
     "The sandbox blocks libraries that open the flow's files in native code. Pass open(PATH, "
@@ -36,10 +36,10 @@ _RULES: dict[Violation, str] = {
 
 def texts_of(error: BaseException) -> dict[str, Any]:
     """Return ``error`` and ``stack``."""
-    failure = {"error": error_text(error)[:MOST_CHARACTERS], "stack": ""}
+    failure = {"error": error_text(error)[:MAX_CHARACTERS], "stack": ""}
     if not isinstance(error, FlowError):
         lines = traceback.format_exception(error, limit=-STACK_FRAMES)
-        failure["stack"] = "".join(lines)[-MOST_CHARACTERS:]
+        failure["stack"] = "".join(lines)[-MAX_CHARACTERS:]
     return failure
 
 
@@ -58,8 +58,10 @@ def describe(error: BaseException, scratch: str, import_refusal: str = "") -> di
         if hasattr(cause, "is_granted"):  # the file itself is the problem
             return failure
         if refusal := getattr(cause, "refusal", None):
-            is_said = str(refusal) in failure["error"]
-            text = str(refusal) if cause is error or is_said else f"{failure['error']}. {refusal}"
+            is_included = str(refusal) in failure["error"]
+            text = (
+                str(refusal) if cause is error or is_included else f"{failure['error']}. {refusal}"
+            )
             return {**failure, "error": text, "kind": "files"}
         if isinstance(cause, ModuleNotFoundError) and import_refusal:
             text = f"{failure['error']}. It is not installed. If it is next to the flow: "
@@ -67,7 +69,7 @@ def describe(error: BaseException, scratch: str, import_refusal: str = "") -> di
         if isinstance(cause, OSError) and cause.filename is None and _is_native(cause):
             return {**failure, "error": f"{failure['error']}. {_NATIVE}", "kind": "files"}
     for cause in causes:
-        if kind := _overstep(cause, scratch):
+        if kind := _violation(cause, scratch):
             return {**failure, "error": f"{failure['error']}: {_RULES[kind]}", "kind": kind}
     return failure
 
@@ -91,7 +93,7 @@ def _causes(error: BaseException | None) -> Iterator[BaseException]:
         error = error.__cause__ or error.__context__
 
 
-def _overstep(error: BaseException, scratch: str) -> Violation | None:
+def _violation(error: BaseException, scratch: str) -> Violation | None:
     if isinstance(error, RuntimeError) and "can't start new thread" in str(error):
         return "processes"
     if not isinstance(error, OSError):

@@ -20,6 +20,7 @@ from types import FrameType
 from typing import Any
 
 from vgd_kernel.model.errors import MessageError
+from vgd_kernel.services.confinement.busy_poll import BusyPoller
 from vgd_kernel.services.confinement.frames import (
     DONE,
     HEAD,
@@ -33,7 +34,6 @@ from vgd_kernel.services.confinement.inside.failures import describe, is_out_of_
 from vgd_kernel.services.confinement.inside.files import Files
 from vgd_kernel.services.confinement.inside.link import Link, current_job
 from vgd_kernel.services.confinement.inside.node import InnerNode
-from vgd_kernel.services.confinement.lookout import Lookout
 from vgd_kernel.services.confinement.objects import ColumnCodec, InnerCodec
 from vgd_kernel.system.signals import INTERRUPT
 
@@ -46,10 +46,10 @@ class Jobs:
 
     def __init__(self, link: Link) -> None:
         self._link = link
-        self._lookout = Lookout(link.descriptor)
+        self._lookout = BusyPoller(link.descriptor)
         self._scratch = self._import_refusal = ""
         self._node: InnerNode | None = None
-        self._thing: Any = None
+        self._object: Any = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._tasks: set[asyncio.Task[None]] = set()
         self._is_interrupted = self._is_trusted = False
@@ -61,7 +61,7 @@ class Jobs:
         signal.signal(INTERRUPT, self._interrupt)
         self._link.send(READY, layers)
         while self._loop is None:
-            self._lookout.has_come()
+            self._lookout.is_readable()
             self.read()
         self._loop.add_reader(self._link.descriptor, self.read)
         self._loop.run_forever()
@@ -188,10 +188,10 @@ class Jobs:
         return None if self._node is None else self._node.stop()
 
     def _on_make(self, function: str, arguments: list[Any]) -> None:
-        self._thing = _named(function)(*arguments)
+        self._object = _named(function)(*arguments)
 
     def _on_call(self, function: str, arguments: list[Any]) -> Any:
-        return _named(function)(self._thing, *arguments)
+        return _named(function)(self._object, *arguments)
 
 
 def _named(name: str) -> Callable[..., Any]:

@@ -13,7 +13,7 @@ from vgd_kernel.system import posix
 from vgd_kernel.system.host import HAS_KERNEL_SANDBOX
 from vgd_kernel.system.signals import KILL
 
-MOST_FILES = 128
+MAX_FILES = 128
 
 RESERVED_BYTES = 2 << 30
 """Address space beyond the limit on memory: libraries map much that they never use."""
@@ -34,7 +34,7 @@ class Lockdown:
 
     def rehearse(self, folder: str) -> None:
         """Run the steps of `apply` that restrict nothing, to warm them up."""
-        _be_at_home(folder)
+        _set_home(folder)
         _sizes()
         if HAS_KERNEL_SANDBOX:
             landlock.set_option(_DEATH_SIGNAL, 0)  # none, as before
@@ -52,7 +52,7 @@ class Lockdown:
             file_bytes: Maximum file size.
         """
         os.chdir(scratch)
-        _be_at_home(scratch)
+        _set_home(scratch)
         _limit(memory_bytes, file_bytes)
         if not HAS_KERNEL_SANDBOX:
             return {"limits": "", "Landlock": "it requires Linux", "seccomp": "it requires Linux"}
@@ -73,7 +73,7 @@ class Lockdown:
         return layers
 
 
-def _be_at_home(folder: str) -> None:
+def _set_home(folder: str) -> None:
     os.environ.update(HOME=folder, TMPDIR=folder)
     tempfile.tempdir = folder
 
@@ -93,14 +93,14 @@ def _limit(memory_bytes: int, file_bytes: int) -> None:
     limits = [
         (posix.RLIMIT_CORE, 0),
         (posix.RLIMIT_FSIZE, file_bytes),
-        (posix.RLIMIT_NOFILE, MOST_FILES),
+        (posix.RLIMIT_NOFILE, MAX_FILES),
     ]
     space, data = _sizes()
     if space:  # elsewhere only the supervisor watches memory
         limits.append((posix.RLIMIT_DATA, data + memory_bytes))
         limits.append((posix.RLIMIT_AS, space + memory_bytes + RESERVED_BYTES))
-    for name, most in limits:
+    for name, limit in limits:
         try:
-            posix.setrlimit(name, (most, most))
+            posix.setrlimit(name, (limit, limit))
         except ValueError:  # the limit is lower already
             continue

@@ -12,20 +12,22 @@ from __future__ import annotations
 
 import gc
 import importlib
+import marshal
 import os
 import shutil
 import socket
 import sys
 from contextlib import suppress
 from itertools import count
-from typing import NoReturn
+from typing import Any, NoReturn
 
-from vgd_kernel.services.confinement.inside.jobs import Jobs
+from vgd_kernel.nodes.function._python_code import compile_code
+from vgd_kernel.services.confinement.frames import JOB, MESSAGE
+from vgd_kernel.services.confinement.inside.hooks import adopt, watch
+from vgd_kernel.services.confinement.inside.jobs import FORMATTERS, Jobs
 from vgd_kernel.services.confinement.inside.link import Link
 from vgd_kernel.services.confinement.inside.lockdown import Lockdown
-from vgd_kernel.services.confinement.inside.manners import adopt, watch
-from vgd_kernel.services.confinement.inside.rehearsal import rehearse
-from vgd_kernel.services.confinement.orders import ORDER, REAP, REPLY
+from vgd_kernel.services.confinement.zygote_protocol import ORDER, REAP, REPLY
 from vgd_kernel.system import posix
 from vgd_kernel.system.signals import KILL
 
@@ -56,7 +58,7 @@ def serve(
     lockdown = None if is_trusted else Lockdown(readable, writable)
     template = _Template(lockdown, descriptor)
     if lockdown is not None:
-        rehearse(lockdown, folder)
+        warm_up(lockdown, folder)
     # A collection in a worker would copy every page that has objects. One here would leave gaps
     # all over the shared pages, for workers to fill.
     gc.freeze()
@@ -133,3 +135,37 @@ class _Template:
             self._jobs.serve(layers, scratch)
         finally:
             os._exit(1)
+
+
+WARM_UP_ROUNDS = 20
+"""CPython 3.11 specialises a function from its eighth call on."""
+
+_CODE = marshal.dumps(compile_code("return msg")), "", ""
+_NODE = {"id": "node", "name": "node", "code": _CODE, "state": None, "waits": False}
+_JOBS: tuple[tuple[int, dict[str, Any]], ...] = (
+    (JOB, {"call": "make", "function": "builtins:list", "arguments": []}),
+    (JOB, {"call": "call", "function": "builtins:len", "arguments": []}),
+    (JOB, {"call": "load", **_NODE}),
+    (MESSAGE, {"_msgid": "1", "topic": "", "payload": 1}),
+)
+
+
+def warm_up(lockdown: Lockdown, folder: str) -> None:
+    """Run a worker's startup and sample jobs in the zygote, without dropping privileges.
+
+    Workers then share first-use costs: imports, compiled patterns, type caches and CPython's
+    specialized bytecode.
+    """
+    streams = sys.stdout, sys.stderr
+    platform_end, worker_end = socket.socketpair()
+    with platform_end, worker_end:
+        link = Link(worker_end.fileno(), worker_end.fileno())
+        for _ in range(WARM_UP_ROUNDS):
+            lockdown.rehearse(folder)
+            jobs = Jobs(link)
+            for kind, value in _JOBS:
+                platform_end.sendall(link.codec.write(kind, 0, value))
+                jobs.read()
+                platform_end.recv(1 << 16)
+    sys.stdout, sys.stderr = streams
+    del sys.modules[FORMATTERS]

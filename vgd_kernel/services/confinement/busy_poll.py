@@ -6,12 +6,12 @@ from time import perf_counter
 
 from vgd_kernel.system import posix
 
-LOOK_S = 60e-6
+POLL_S = 60e-6
 
-MOST_SKIPPED = 255
+MAX_SKIPPED = 255
 
 
-class Lookout:
+class BusyPoller:
     """Busy-polls a socket briefly, because waking a process costs more than fast code takes.
 
     It backs off exponentially while polling fails: for slow code, rare messages or a shared core.
@@ -23,16 +23,16 @@ class Lookout:
         self._poll = poll.poll
         self._pause = self._skipping = 0
 
-    def has_come(self) -> bool:
+    def is_readable(self) -> bool:
         """Return whether the socket becomes readable within the polling period."""
         if self._skipping:
             self._skipping -= 1
             return False
-        until_s = perf_counter() + LOOK_S
+        until_s = perf_counter() + POLL_S
         while not self._poll(0):
             if perf_counter() > until_s:
                 self._skipping = self._pause
-                self._pause = min(2 * self._pause + 1, MOST_SKIPPED)
+                self._pause = min(2 * self._pause + 1, MAX_SKIPPED)
                 return False
         self._pause = 0
         return True

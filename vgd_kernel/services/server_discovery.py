@@ -68,7 +68,7 @@ def find_server(environment: Mapping[str, str], parent: int) -> ServerPlace | No
         url = _with_slash(urlunsplit((parts.scheme, _reachable(parts.netloc), prefix, "", "")))
         # a Binder server has its own token and rejects the hub's
         places = (server.place for server in local_servers())
-        same = (place.token for place in places if _door(place.url) == _door(url))
+        same = (place.token for place in places if _port_and_path(place.url) == _port_and_path(url))
         return ServerPlace(url, next(same, "") or hub_token)
     parents = {parent, _number(environment.get("JPY_PARENT_PID", ""))}
     return next((server.place for server in local_servers() if server.pid in parents), None)
@@ -120,7 +120,11 @@ def local_servers() -> Iterator[LocalServer]:
 
 def path_on_server(file: Path, url: str) -> str:
     """Return a file's path relative to a local server's root, if it is inside that root."""
-    roots = (server.root for server in local_servers() if _door(server.place.url) == _door(url))
+    roots = (
+        server.root
+        for server in local_servers()
+        if _port_and_path(server.place.url) == _port_and_path(url)
+    )
     inside = (file.relative_to(root) for root in roots if file.is_relative_to(root))
     return next(inside, file).as_posix()
 
@@ -157,7 +161,7 @@ def _reachable(netloc: str) -> str:
     return f"127.0.0.1{colon}{port}" if host in ("0.0.0.0", "[::]", "") else netloc  # noqa: S104 - compared
 
 
-def _door(url: str) -> tuple[int | None, str]:
+def _port_and_path(url: str) -> tuple[int | None, str]:
     """Return port and path: a server names its host in many ways."""
     parts = urlsplit(url)
     return parts.port, parts.path

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import asyncio
 
-LONGEST_S = 1.0
+MAX_HOLD_S = 1.0
 """A node that keeps others waiting longer than that loses its turn."""
 
 
-class Turns:
+class ContextLock:
     """A first-come, first-served lock with a time limit for its holder."""
 
     def __init__(self) -> None:
@@ -43,4 +43,4 @@ class Turns:
 
     def _limit(self) -> None:
         if self._waiting and self._timer is None:
-            self._timer = asyncio.get_running_loop().call_later(LONGEST_S, self.end, self._holder)
+            self._timer = asyncio.get_running_loop().call_later(MAX_HOLD_S, self.end, self._holder)

@@ -33,7 +33,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.runtime.context_stores import REPLICATED
 from vgd_kernel.services.contexts.encoding import decode, encode
 from vgd_kernel.services.contexts.value_file import ValueFile
-from vgd_kernel.services.contexts.write_behind import LONGEST_TURN_S, told
+from vgd_kernel.services.contexts.write_behind import LONGEST_TURN_S, describe_failure
 from vgd_kernel.system.sqlite import lock
 from vgd_kernel.system.tasks import cancel_and_wait
 
@@ -60,19 +60,19 @@ LAST_CONFIRMATION_S = 0.05
 RETRY_S = 0.5
 """Pause after a checkpoint that could not be written."""
 
-CLEARLY = 2
+OVERSIZE_FACTOR = 2
 """A value that exceeds the size limit by this factor is rejected without being fully encoded."""
 
 Batch = Mapping[Key, bytes | None]
 Write = Callable[[Batch], Awaitable[None]]
 
 
-LOOKED_AT = 16
+SAMPLE_SIZE = 16
 """Number of container items sampled to estimate its size."""
 
 CONTAINERS = (list, tuple, dict, set, frozenset)
 
-DEEPEST = 8
+MAX_DEPTH = 8
 """Values nested deeper than this count as one byte."""
 
 _FLOAT_BYTES = 9
@@ -337,7 +337,7 @@ class StateKeeper:
             if not self._failing:
                 logger.error(
                     "Cannot save the state: %s Retrying every %g s.",
-                    told(error), self._interval_s,
+                    describe_failure(error), self._interval_s,
                 )  # fmt: skip
             self._failing = True
         else:
@@ -378,7 +378,7 @@ async def _changes(ledger: ChangeTracker, *, whole: bool) -> tuple[dict[Key, byt
 
 
 def _encode(value: Any) -> bytes:
-    if exceeds(value, CLEARLY * MAX_BYTES, encode):
+    if exceeds(value, OVERSIZE_FACTOR * MAX_BYTES, encode):
         raise OversizeError(
             f"it is about {rough_size(value) / 1000000.0:,.0f} MB, which exceeds the limit of "
             f"{MAX_BYTES / 1000000.0:.0f} MB. Split it across several keys, or use a file"
@@ -451,41 +451,41 @@ def _decoded(key: Key, data: bytes) -> tuple[Any, ...]:
 # are chunks encoded until the limit is exceeded.
 
 
-def rough_size(value: Any, looked_at: int = LOOKED_AT, depth: int = DEEPEST) -> int:
+def rough_size(value: Any, samples: int = SAMPLE_SIZE, depth: int = MAX_DEPTH) -> int:
     """Estimate a value's encoded size in bytes by sampling its items."""
     if isinstance(value, (str, bytes, bytearray)):
         return 1 + len(value)
     if not isinstance(value, CONTAINERS) or not value or not depth:
         return _FLOAT_BYTES if isinstance(value, float) else 1
     sizes = [
-        sum(rough_size(part, max(2, looked_at // 4), depth - 1) for part in item)
-        for item in islice(_items(value), looked_at)
+        sum(rough_size(part, max(2, samples // 4), depth - 1) for part in item)
+        for item in islice(_items(value), samples)
     ]
     return 1 + len(value) * sum(sizes) // len(sizes)
 
 
-def exceeds(value: Any, most: int, encode: Callable[[Any], bytes]) -> bool:
+def exceeds(value: Any, limit: int, encode: Callable[[Any], bytes]) -> bool:
     """Return whether a value's encoded size exceeds a limit in bytes.
 
     Raises:
         ValueError: A part cannot be encoded.
     """
-    return rough_size(value) > most and _measure(value, most, encode) > most
+    return rough_size(value) > limit and _measure(value, limit, encode) > limit
 
 
-def _measure(value: Any, most: int, encode: Callable[[Any], bytes]) -> int:
+def _measure(value: Any, limit: int, encode: Callable[[Any], bytes]) -> int:
     """Return how many bytes a value takes, or any number above the limit."""
     if isinstance(value, (str, bytes, bytearray)):
         return len(value)
-    if not isinstance(value, CONTAINERS) or rough_size(value) <= most // 4:
+    if not isinstance(value, CONTAINERS) or rough_size(value) <= limit // 4:
         return len(encode(value))
-    size, count = 0, -(-len(value) // LOOKED_AT)
+    size, count = 0, -(-len(value) // SAMPLE_SIZE)
     items = iter(value.items()) if isinstance(value, dict) else iter(value)
     whole = dict if isinstance(value, dict) else list
-    while size <= most and (piece := whole(islice(items, count))):
+    while size <= limit and (piece := whole(islice(items, count))):
         # a chunk of one item is no smaller, so split the item
         pieces = [piece] if count > 1 else [part for item in _items(piece) for part in item]
-        size += sum(_measure(each, most - size, encode) for each in pieces)
+        size += sum(_measure(each, limit - size, encode) for each in pieces)
     return size
 
 

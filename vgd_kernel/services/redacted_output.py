@@ -13,20 +13,20 @@ from vgd_kernel.model.security.redaction import redact
 RECENT_WRITES = 2000
 """How many writes `recent_output` remembers; a log record is one."""
 
-_LONGEST_WRITE = 4000
+_MAX_WRITE = 4000
 
 _recent: deque[str] = deque(maxlen=RECENT_WRITES)
 
 
-class _Discreet:
+class _RedactingStream:
     """A text stream wrapper that redacts secrets."""
 
     def __init__(self, plain: TextIO) -> None:
         self._plain = plain
 
     def write(self, text: str) -> int:
-        safe, half = redact(text), _LONGEST_WRITE // 2
-        _recent.append(safe if len(safe) <= _LONGEST_WRITE else f"{safe[:half]} […] {safe[-half:]}")
+        safe, half = redact(text), _MAX_WRITE // 2
+        _recent.append(safe if len(safe) <= _MAX_WRITE else f"{safe[:half]} […] {safe[-half:]}")
         self._plain.write(safe)
         return len(text)
 
@@ -42,11 +42,11 @@ def print_no_secrets() -> None:
     """Redact secrets from everything that this process prints from now on."""
     for name in ("stdout", "stderr"):
         plain = getattr(sys, name)
-        if isinstance(plain, _Discreet):
+        if isinstance(plain, _RedactingStream):
             continue
         if isinstance(plain, io.TextIOWrapper):
             plain.reconfigure(encoding="utf-8", errors="backslashreplace", line_buffering=True)
-        setattr(sys, name, _Discreet(plain))
+        setattr(sys, name, _RedactingStream(plain))
 
 
 def recent_output(lines: int) -> list[str]:
