@@ -64,7 +64,7 @@ if TYPE_CHECKING:
     from vgd_kernel.testing import CaseResults
 
 _MARGIN_X, _MARGIN_Y = 110, 60
-"""From the centres of the outermost nodes to the frame of their group, in pixels."""
+"""Distance from the centers of the outermost nodes to their group's frame, in pixels."""
 
 
 class BaseFlow(FlowDocument):
@@ -92,13 +92,13 @@ class BaseFlow(FlowDocument):
             FlowSyntaxError: The entries are not valid flow JSON.
         """
         super().__init__(entries)
-        self._cell = running_cell()  # that made the flow
+        self._cell = running_cell()  # the cell that created the flow
         self._marimo_cell = MarimoCell.current()
-        self._built_in = self._cell  # that changed it last
+        self._built_in = self._cell  # the cell that changed it last
         self.name = name
         self.path = None
         self.registry = registry or installed()
-        self._placed: set[str] = set()  # ids that `add` placed and nobody has moved since
+        self._placed: set[str] = set()  # IDs that `add` placed and that have not moved
         self._run: LiveRun | None = None
         self._inspection: Inspection | None = None
         self._canvas: Canvas | None = None
@@ -196,7 +196,7 @@ class BaseFlow(FlowDocument):
         return self.path is not None and self.path != self._generated
 
     def _shareable(self, file: Path | None = None) -> FlowDocument:
-        """Return the flow with secrets by name only; their values are now kept for a file.
+        """Return the flow with secret references, and store the secret values for a file.
 
         The name of an environment variable is no secret, and stays. Variables of the notebook are
         included as snapshots.
@@ -597,7 +597,7 @@ class BaseFlow(FlowDocument):
         """The key that revisions are stored under: the absolute path of the flow's file."""
         return str((self.path or Path(f"{self.name}.flow.json")).resolve())
 
-    # Looking
+    # Checks and display
 
     def check(self) -> tuple[Problem, ...]:
         """Validate the flow and return its problems, if any."""
@@ -649,14 +649,13 @@ class BaseFlow(FlowDocument):
         self._desk = desk
 
     def _repr_mimebundle_(self, **_: Any) -> tuple[dict[str, Any], dict[str, Any]]:
-        """Show the canvas; where no widget can show, an SVG; else a line of text."""
+        """Show the canvas, falling back to an SVG and then to plain text."""
         from vgd_kernel.notebook.output import output_of
 
         self.take_edits()
         return output_of(cast("Flow", self))
 
     def __repr__(self) -> str:
-        """Say the name and the size."""
         nodes = sum("wires" in entry for entry in self)
         return f'<Flow "{self.name}": {nodes} nodes>'
 
@@ -766,7 +765,7 @@ class BaseFlow(FlowDocument):
         problems = check_flow(document, self.registry, {Variables: self._variables})
         refuse(problems, strict=strict)
         for problem in problems:
-            if problem.code == "secret" and problem.severity == "error":  # else a server says no
+            if problem.code == "secret" and problem.severity == "error":  # a server would reject it
                 warnings.warn(str(problem), stacklevel=3)
         self.stop()
         cell_runs.stop_replaced(self._cell, self.name)

@@ -1,4 +1,4 @@
-"""What a live run and a deployment have in common: both answer the questions of a canvas.
+"""The base class of live runs and deployments, which both answer canvas requests.
 
 Features add methods to both in ``notebook/run_methods.py``.
 """
@@ -19,7 +19,7 @@ class BaseRun:
     """A running flow, in this process or on a cluster."""
 
     def _inquire(self, question: str, **args: Any) -> Any:
-        """Return what the run says to a question of the canvas."""
+        """Send a canvas request to the run and return the response."""
         raise NotImplementedError
 
     def questions(self, *, count: int = 0, timeout_s: Duration = 10.0) -> list[dict[str, Any]]:

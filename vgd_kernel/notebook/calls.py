@@ -1,4 +1,4 @@
-"""Calls of a running flow: a message in, the answer to it out. On the engine's loop."""
+"""Request-response calls to a running flow (`LiveRun.call`), on the engine's loop."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.notebook.loop import engine_loop
 
 CALLER = "vgd-call"
-"""Stands for the caller where a link call node would name itself."""
+"""The caller's node ID in ``_linkSource``, where a link call node would put its own."""
 
 _OVER = object()
 
@@ -42,18 +42,17 @@ OnError = Literal["raise", "return"]
 
 
 class Calls:
-    """The open calls of one run.
+    """The pending calls of one run.
 
-    An answer is a message that a *link out* node gives back (mode return), or one that arrives at
-    the output node with the ``_msgid`` of the call, which nodes keep.
+    A response is a message that a *link out* node returns, or one that reaches the output node with
+    the call's ``_msgid``, which nodes preserve.
 
     Attributes:
-        document: The flow that runs.
-        on_call: Called when a call begins.
+        document: The running flow.
+        on_call: Called when a call starts.
     """
 
     def __init__(self, document: FlowDocument, run: Run) -> None:
-        """Take part in a run; nothing is watched before the first call."""
         self.document = document
         self.on_call: Callable[[], None] = lambda: None
         self._run = run
@@ -74,9 +73,9 @@ class Calls:
         timeout_s: float,
         follower: Follower | None = None,
     ) -> Message:
-        """Send a message and return the answer; see `LiveRun.call`.
+        """Send a message and return the response; see `LiveRun.call`.
 
-        A follower hears the pieces on the way; when such a call ends early, its work is given up.
+        A follower receives the streamed chunks. If such a call is canceled, so is its work.
         """
         if self._stopped:
             raise CallError(STOPPED)
@@ -138,7 +137,7 @@ class Calls:
             answer.set_exception(CallError(f"The call received no response. {fault}"))
 
     def stop(self) -> None:
-        """End the open calls with an error, and each that comes: the flow stops."""
+        """Fail all pending and future calls, because the flow is stopping."""
         self._stopped = True
         for answer in self._open.values():
             if not answer.done():
@@ -205,7 +204,7 @@ class Calls:
         return str(self._only(("debug",), "output")["id"])
 
     def _only(self, types: Sequence[str], what: str) -> Any:
-        """Return the only node of the first of some types that the flow has."""
+        """Return the node of the first of these types that occurs exactly once."""
         for type_name in types:
             found = [entry for entry in self.document if has_type(entry, type_name)]
             if len(found) == 1:
@@ -249,14 +248,13 @@ class Calls:
 
 
 class AnswerPieces:
-    """Asks when a loop begins over it.
+    """An iterable over the chunks of a streamed response. Iterating sends the request.
 
     Attributes:
-        answer: The whole message, once the loop has come to its end.
+        answer: The complete message, once the iteration has finished.
     """
 
     def __init__(self, call: Callable[[Follower], Coroutine[Any, Any, Message]]) -> None:
-        """Take what makes the call, on the engine's loop."""
         self._call = call
         self.answer: Message | None = None
 
@@ -280,7 +278,7 @@ class AnswerPieces:
         return asking
 
     def __iter__(self) -> Iterator[Any]:
-        """Yield the pieces.
+        """Yield the chunks.
 
         Raises:
             CallError: See `LiveRun.call`.
@@ -295,7 +293,7 @@ class AnswerPieces:
             asking.cancel()
 
     async def __aiter__(self) -> AsyncIterator[Any]:
-        """Yield the pieces without blocking the caller's loop."""
+        """Yield the chunks without blocking the caller's event loop."""
         loop, arrived = asyncio.get_running_loop(), asyncio.Queue[Any]()
 
         def put(piece: Any) -> None:

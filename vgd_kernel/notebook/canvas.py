@@ -15,14 +15,13 @@ if TYPE_CHECKING:
 
 
 class Canvas(Desk):
-    """Shows a flow in notebook outputs and carries out what a person does there.
+    """Shows a flow in notebook outputs and handles the user's actions there.
 
     Attributes:
         widget: The anywidget; one for all outputs of the flow.
     """
 
     def __init__(self, flow: Flow) -> None:
-        """Make the widget of a flow."""
         self.widget = FlowWidget(
             flow,
             palette=palette(flow.registry),
@@ -36,7 +35,7 @@ class Canvas(Desk):
             logging.getLogger(__name__).error("%s", error)  # appears above the canvas
 
     async def _reload_palette(self) -> None:
-        """Show the node types anew, after packages were installed or removed."""
+        """Refresh the palette after packages were installed or removed."""
         self.widget.palette = await asyncio.to_thread(palette, self.flow.registry)
 
     def mimebundle(self) -> tuple[dict[str, Any], dict[str, Any]]:

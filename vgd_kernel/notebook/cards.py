@@ -1,4 +1,4 @@
-"""What objects of a notebook look like: a card with a title, facts and a table."""
+"""HTML cards that display notebook objects: a title, key facts and a table."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ COLORS = {
     "failed": "#c62828",
     "missing": "#c62828",
 }
-"""Of states; all others are `PENDING`."""
+"""The color of each state. Other states use `PENDING`."""
 
 PENDING = "#ef6c00"
 
@@ -27,10 +27,10 @@ CLEAR = "rgba(0,0,0,0)"
 """The background of figures, so that they suit light and dark themes."""
 
 STATE = "state"
-"""Head of a column of states."""
+"""The header of a column that holds states."""
 
 MOST_CHARACTERS = 160
-"""Of a value in a table."""
+"""The maximum length of a value in a table."""
 
 
 def card(
@@ -44,17 +44,17 @@ def card(
     columns: Sequence[str] = (),
     rows: Iterable[Sequence[Any]] = (),
 ) -> str:
-    """Return HTML for a cell's output; JupyterLab's theme colours it.
+    """Return HTML for a cell's output, styled by JupyterLab's theme.
 
     Args:
-        title: Name of the object.
-        state: Stands behind the title, with a dot in its colour.
-        has_error: The card shows an error, so its dot is red in any state.
+        title: The object's name.
+        state: Shown after the title, with a colored dot.
+        has_error: Makes the dot red regardless of the state.
         about: A sentence below the title.
-        lines: Further lines of text below it.
-        facts: Names and values, a line each; empty ones are left out.
-        columns: Heads of the table; those below which nothing stands are left out.
-        rows: Its rows, a value per column; values below `STATE` get a dot in their colour.
+        lines: More lines of text below that.
+        facts: Names and values, one per line. Empty values are omitted.
+        columns: The table headers. Empty columns are omitted.
+        rows: The table rows. Values in the `STATE` column get a colored dot.
     """
     dot = _dot("failed" if has_error else state)
     parts = [f"<div>{dot}<b>{escape(title)}</b> {escape(state)}</div>"]
@@ -76,7 +76,7 @@ def card(
 
 
 def label_of(document: FlowDocument, id: str) -> str:
-    """Return what stands on a node of a flow; the id when the flow has no such node."""
+    """Return a node's label, or its ID if the flow has no such node."""
     if id not in document:
         return id
     entry = document.entry(id)

@@ -1,4 +1,4 @@
-"""A cell of Python functions as a flow: ``%%flow NAME``. The wires follow the names.
+"""Builds a flow from a cell of Python functions, wired by name: ``%%flow NAME``.
 
     %%flow weather
     import statistics
@@ -12,11 +12,11 @@
     def calm(mean, spread, most=0.2):
         return spread < most * mean
 
-Each function becomes a ``python`` node. A parameter that is called like another function gets what
-that one returned for the same message (``None`` sends nothing); one with a default keeps it. The
-others are inputs of the flow: the payload that goes in, or with several inputs its values by their
-names. A function of ``msg`` gets the whole message of the function above it, and returns one. What
-the functions use of other cells goes along with them.
+Each function becomes a ``python`` node. A parameter named after another function receives that
+function's result for the same message (``None`` sends nothing), and one with a default keeps it.
+The others are flow inputs: the payload, or its values by name if there are several. A function of
+``msg`` receives the entire message from the function above it and returns a message. Definitions
+from other cells that a function uses are copied into its node.
 """
 
 from __future__ import annotations
@@ -35,17 +35,17 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
 
 START, RESULT = "start", "result"
-"""Names of the node where messages go in, and of the one that shows what comes out."""
+"""The names of the input node and of the node that shows the result."""
 
 MOST_WAITING = 1000
-"""Messages whose first values a function with several sources keeps until the others come."""
+"""The number of incomplete messages that a function with several sources buffers."""
 
 
 WHOLE = "msg"
 """Name of the parameter that gets the whole message."""
 
 HANDLE = "handle"
-"""Name that the code of a ``python`` node has for its own function."""
+"""The name of the handler function in a ``python`` node's code."""
 
 Def = ast.FunctionDef | ast.AsyncFunctionDef
 Imported = ast.Import | ast.ImportFrom
@@ -57,12 +57,12 @@ class CellFunction:
 
     Attributes:
         name: Its name.
-        source: Its text, below what it uses.
-        waits: It is asynchronous.
-        many: It is a generator.
-        whole: It takes the whole message.
-        results: Parameters that are called like other functions of the cell.
-        inputs: Parameters that nothing in the cell gives a value.
+        source: Its source, preceded by its dependencies.
+        waits: Whether it is async.
+        many: Whether it is a generator.
+        whole: Whether it takes the entire message.
+        results: The parameters that are named after other functions of the cell.
+        inputs: The parameters that nothing in the cell supplies.
     """
 
     name: str
@@ -75,18 +75,18 @@ class CellFunction:
 
 
 def read_functions(source: str, notebook: Mapping[str, Any] | None = None) -> list[CellFunction]:
-    """Return the functions of a cell, in order: each behind those whose results it takes.
+    """Return the functions of a cell in dependency order.
 
-    One that others call, and whose result none of them takes, is a part of those.
+    A helper that others call, and whose result none of them takes, is inlined into its callers.
 
     Args:
         source: The cell.
-        notebook: What other cells define; a function takes along what it uses of it.
+        notebook: The notebook's namespace, from which dependencies are copied.
 
     Raises:
-        FlowSyntaxError: The cell is not Python, holds something other than functions and imports,
-            a signature is no node, or functions wait for each other.
-        FunctionCodeError: A function uses what cannot be written down as code.
+        FlowSyntaxError: The cell is not Python, holds more than functions and imports, has a
+            signature that cannot be a node, or has a dependency cycle.
+        FunctionCodeError: A function uses a value that cannot be written as code.
     """
     try:
         body = parse_python(source).body
@@ -182,16 +182,16 @@ def _in_order(functions: Sequence[CellFunction]) -> list[CellFunction]:
 
 
 def flow_of_cell(flow: Flow, source: str, notebook: Mapping[str, Any] | None = None) -> Flow:
-    """Add the nodes that a cell of functions describes to an empty flow, and return that flow.
+    """Add a node for each function of a cell to an empty flow, and return the flow.
 
     Args:
-        flow: Its name is also that of its variable.
+        flow: The flow. Its name is also its variable's name.
         source: The cell.
-        notebook: What other cells define, for the functions to use.
+        notebook: The notebook's namespace, for the functions to use.
 
     Raises:
-        FlowSyntaxError: The name is none, or see `read_functions`.
-        FunctionCodeError: A function uses what cannot be written down as code.
+        FlowSyntaxError: The name is not an identifier, or see `read_functions`.
+        FunctionCodeError: A function uses a value that cannot be written as code.
     """
     name = flow.name
     if not name.isidentifier():
@@ -231,13 +231,13 @@ def _sources(functions: Sequence[CellFunction]) -> dict[str, list[str]]:
 
 
 def code_of(function: CellFunction, inputs: Sequence[str], *, joined: bool, named: bool) -> str:
-    """Return the code of the node of a function.
+    """Return the node code for a function.
 
     Args:
         function: The function.
         inputs: All inputs of the flow.
-        joined: It gets its values by several wires, one after the other.
-        named: Others take its result, and know it by its topic.
+        joined: Its arguments arrive separately, over several wires.
+        named: Other functions take its result, and identify it by its topic.
     """
     if function.whole:
         body = [f"msg = {_call(function, WHOLE)}"]
@@ -265,7 +265,7 @@ def _call(function: CellFunction, given: str) -> str:
 
 
 def _joining(function: CellFunction, inputs: Sequence[str]) -> list[str]:
-    """Return lines that keep values until all of one message are there."""
+    """Return code that buffers values until all arguments for one message have arrived."""
     wanted = ", ".join(f'"{each}"' for each in (*function.results, *function.inputs))
     results = 'found[msg["topic"]] = msg["payload"]'
     begins = f'found["{inputs[0]}"] = msg["payload"]' if len(inputs) == 1 else (

@@ -31,7 +31,7 @@ class Receiver:
 
 
 def receiver_before(source: str, names: Mapping[str, Any]) -> Receiver | None:
-    """Return what the expression at the end of a source gives, if a flow or a node.
+    """Return the flow or node that the source's last expression evaluates to, if any.
 
     Args:
         source: The cell up to the dot before a method.

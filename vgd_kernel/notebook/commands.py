@@ -19,25 +19,24 @@ from vgd_kernel.notebook.server import connect
 from vgd_kernel.system.paths import split_command
 
 STAYS = frozenset({"serve", "worker"})
-"""Commands that go on until they are ended; a cell would never end."""
+"""Commands that run until they are stopped, so a cell would never finish."""
 
 OWN_LOOP = frozenset({"ca", "test"})
-"""Commands that run an asyncio loop of their own, which needs a thread where one runs already."""
+"""Commands that start an asyncio loop, and so need a separate thread in a kernel."""
 
 
 class Commands:
-    """The commands of one shell."""
+    """Runs ``%vgd`` commands for one IPython shell."""
 
     WITH_SPACE: tuple[str, ...] = ()
     """Commands whose method handles ``--space``; with that option the others go to the server."""
 
     def __init__(self, names: Mapping[str, Any]) -> None:
-        """Take the variables of the notebook."""
         self._names = names
         self._opened: dict[str, Flow] = {}
 
     def __call__(self, line: str) -> Any:
-        """Carry out one line; errors are printed as the command line prints them."""
+        """Run one command line. Errors are printed as in a terminal."""
         words = split_command(line) or ["--help"]
         own = getattr(self, f"_{words[0]}", None) if words[0].isidentifier() else None
         try:
@@ -47,9 +46,9 @@ class Commands:
                     return own(arguments)
             self._call(words)
         except SystemExit:
-            return None  # argparse has printed its help or its complaint; the kernel lives on
+            return None  # argparse has printed help or an error; do not exit the kernel
         except VgdError as error:
-            print(f"vgd: {error}")  # noqa: T201 - what the command line says
+            print(f"vgd: {error}")  # noqa: T201 - command output
         return None
 
     def flows(self) -> dict[str, Flow]:
@@ -59,7 +58,7 @@ class Commands:
 
     def _call(self, words: list[str]) -> None:
         if words[0] in STAYS:
-            print(  # noqa: T201 - what the command line says
+            print(  # noqa: T201 - command output
                 f"vgd: {words[0]} runs until it is stopped, so this cell would never finish. Run "
                 "it in a terminal."
             )

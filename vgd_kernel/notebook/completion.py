@@ -1,9 +1,8 @@
-"""What Tab offers in a notebook: node types and their fields, names of nodes, commands.
+"""Tab completion and Shift+Tab help for flows in a notebook.
 
-Inside of ``flow.add("`` that are the node types, behind it (and in ``flow["x"].set(``) the fields
-of the type, and the values that a field may have; where a node is asked for, the nodes of the flow.
-In a chain of node methods they are the next methods, their parameters and the choices of those;
-Shift+Tab shows their help.
+It completes node types in ``flow.add("``, their fields and values there and in ``flow["x"].set(``,
+node names where a method takes a node, and ``%vgd`` commands. In a chain of node methods, which
+IPython cannot follow without running it, it completes methods, parameters and choices.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ CALLEE = re.compile(r"([\w.]+(?:\[(?:\"[^\"]*\"|'[^']*')\])?)\s*\.\s*(\w+)\s*$|(
 _ATTRIBUTE = re.compile(r"\.\s*(\w*)\Z")
 
 ITEM = "[]"
-"""Stands for the method when an item is asked for: ``flow["``."""
+"""The pseudo method name for a subscript: ``flow["``."""
 
 
 NODE_ARGUMENTS = frozenset(
@@ -45,16 +44,16 @@ NODE_ARGUMENTS = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class OpenCall:
-    """A call, or a look-up of an item, whose closing bracket is still to come.
+    """A call or subscript whose closing bracket has not been typed yet.
 
     Attributes:
-        owner: What the method belongs to, as it is written; empty for a function.
-        method: Name of the method or function.
-        arguments: The arguments before the one at the cursor, as they are written.
-        keyword: Name of the argument at the cursor, when it has one.
-        text: What is written of a text at the cursor; None when no quote is open.
-        word: What is written at the cursor outside of a text.
-        start: Where its opening bracket is in the source.
+        owner: The source of the method's object. Empty for a function.
+        method: The name of the method or function.
+        arguments: The source of the arguments before the one at the cursor.
+        keyword: The name of the argument at the cursor, if it has one.
+        text: The string typed so far at the cursor, or None outside a string.
+        word: The word typed so far at the cursor, outside a string.
+        start: The index of the opening bracket in the source.
     """
 
     owner: str
@@ -67,7 +66,7 @@ class OpenCall:
 
     @property
     def first(self) -> str:
-        """The first argument when it is a text that is written there, else empty."""
+        """The first argument if it is a string literal, otherwise empty."""
         try:
             value = ast.literal_eval(parse_python(self.arguments[0].strip(), mode="eval"))
         except (IndexError, SyntaxError, ValueError):
@@ -76,7 +75,7 @@ class OpenCall:
 
 
 def find_open_call(source: str) -> OpenCall | None:
-    """Return the innermost call that the end of a source stands in; None when there is none."""
+    """Return the innermost unclosed call at the end of the source, or None."""
     opened, quote = _scan(source)
     if not opened:
         return None
@@ -101,7 +100,7 @@ def find_open_call(source: str) -> OpenCall | None:
 
 
 def _scan(source: str) -> tuple[list[tuple[int, list[int]]], int | None]:
-    """Return the open brackets with the commas directly in them, and where an open text begins."""
+    """Return the open brackets with their top-level commas, and the start of an open string."""
     opened: list[tuple[int, list[int]]] = []
     at, end = 0, len(source)
     while at < end:
@@ -129,14 +128,13 @@ def _scan(source: str) -> tuple[list[tuple[int, list[int]]], int | None]:
 
 
 class Completer:
-    """Completes by the variables of a notebook."""
+    """Computes completions from the variables of a notebook."""
 
     def __init__(self, names: Mapping[str, Any]) -> None:
-        """Take the variables."""
         self._names = names
 
     def complete(self, source: str) -> tuple[str, list[str]]:
-        """Return what is begun at the end of a source, and what may stand in its place."""
+        """Return the prefix at the end of the source, and its completions."""
         line = source.rpartition("\n")[2].lstrip()
         if line.startswith("%vgd "):
             words = line.split(" ")
@@ -204,7 +202,7 @@ class Completer:
         return ()
 
     def _type(self, call: OpenCall, owner: Any, registry: Registry) -> type[Node] | None:
-        """Return the node type whose fields are wanted."""
+        """Return the node type whose fields are being completed."""
         if call.method == "add":
             return registry.get(call.first)
         _, bracket, rest = call.owner.partition("[")
@@ -260,7 +258,7 @@ def _fields(cls: type[Node] | None, call: OpenCall) -> Iterable[str]:
 
 
 def field_names(cls: type[Node]) -> dict[str, Any]:
-    """Return the fields of a node type by their names in the flow file, where Python takes them."""
+    """Return a node type's fields by their flow file names, unless those are keywords."""
     return {
         name if field.alias is None or iskeyword(field.alias) else field.alias: field
         for name, field in cls.model_fields.items()
@@ -273,7 +271,7 @@ def _nodes(document: FlowDocument) -> list[str]:
 
 
 def register(shell: Any) -> None:
-    """Have an IPython shell complete by this, and show the help of node methods; once."""
+    """Register the completer and the node method help with an IPython shell, once."""
     import IPython
 
     if IPython.version_info < (8, 6):  # its matchers see only one word, as in Colab

@@ -1,4 +1,4 @@
-"""What a person does at a canvas, wherever it stands: commands, questions, the state of the run."""
+"""The kernel side of a canvas: runs its commands, answers its requests and posts run state."""
 
 from __future__ import annotations
 
@@ -47,10 +47,10 @@ _PIN_TIMEOUT_S = 60.0
 
 
 class RemoteRun(Questions, ABC):
-    """A run in another process, which the canvas shows while the flow does not run here.
+    """A run in another process, which the canvas shows while the flow is not running here.
 
     Attributes:
-        space: In a JupyterHub, where it runs; empty for one's own space.
+        space: The JupyterHub space in which it runs. Empty for the user's own space.
     """
 
     space = ""
@@ -62,7 +62,7 @@ class RemoteRun(Questions, ABC):
 
     @abstractmethod
     def take(self, command: Mapping[str, Any]) -> bool:
-        """Carry out a command of the canvas if it is meant for this run; return whether it is."""
+        """Run a canvas command if it is meant for this run, and return whether it was."""
 
     @abstractmethod
     def come_back(self) -> None:
@@ -76,19 +76,18 @@ class RemoteRun(Questions, ABC):
 class Desk:
     """Serves the canvases of one flow.
 
-    A feature adds to it with ``attach(desk)`` in its ``notebook/canvas.py``.
+    A feature extends it with ``attach(backend)`` in its ``notebook/canvas.py``.
 
     Attributes:
         flow: The flow.
         post: Sends a frame to the browser.
-        secrets: Where the secrets of the flow's nodes are stored.
-        questions: What the browser may ask; answered on the engine's thread.
-        freshness: Which nodes are stale, and the results that the next run may reuse.
+        secrets: The store for the secrets of the flow's nodes.
+        questions: The handlers for browser requests. They run on the engine's thread.
+        freshness: Tracks stale nodes, and the results that the next run may reuse.
         hosting: The deployment of the flow, if a feature provides one.
     """
 
     def __init__(self, flow: Flow, post: Post) -> None:
-        """Serve a flow; a run that it has is shown."""
         self.flow = flow
         self.post = post
         self._edited = False
@@ -124,7 +123,7 @@ class Desk:
         after_each_cell(self._post_tables)
 
     def close(self) -> None:
-        """Let go of the flow."""
+        """Detach from the flow."""
         self._forget()
         engine_loop().loop.call_soon_threadsafe(self.flow.inspection.retention.detach)
         if self.hosting is not None:
@@ -177,7 +176,7 @@ class Desk:
         self.post({"kind": "live", "nodes": {}, "events": [], "debugger": state})
 
     def command(self, command: dict[str, Any]) -> None:
-        """Carry out a command of the browser; its errors are shown on the canvas.
+        """Run a command from the browser, and show its errors on the canvas.
 
         Args:
             command: ``command`` is run, stop, press, send, run-part or deploy; with ``node`` and
@@ -202,13 +201,13 @@ class Desk:
             self.notify("error", str(error))
 
     def ask(self, frame: dict[str, Any]) -> None:
-        """Answer a question of the browser: by a frame, as soon as there is an answer."""
+        """Handle a browser request in the background, and post the response as a frame."""
 
         async def answer() -> None:
             self.post(await self.questions.frame(frame))
             is_debugging = str(frame.get("question")).startswith("debug.")
             if is_debugging and self.flow.live is None and self._shown_remote() is None:
-                self._post_debugger()  # a run would tell of it itself
+                self._post_debugger()  # a run would post this itself
 
         asyncio.run_coroutine_threadsafe(answer(), engine_loop().loop)
 
@@ -218,7 +217,7 @@ class Desk:
         run.send(str(command.get("node", "")), command.get("msg"))
 
     def _run_part(self, command: dict[str, Any]) -> None:
-        """Run a part of the flow; while all of it runs, only let a message go that way."""
+        """Run part of the flow. If all of it is running, only send a message through that part."""
         node, part, msg = str(command["node"]), command["part"], command.get("msg")
         engine_loop().call(self.flow.inspection.retention.renew)
         live = self.flow.live
@@ -232,7 +231,8 @@ class Desk:
         given = dict(msg or {}) if isinstance(msg, dict) or msg is None else {"payload": msg}
         starts = starts_of(self.flow, nodes_of(self.flow, node, "to"))
 
-        begin = {"_msgid": uuid4().hex[:16]}  # one beginning: notebooks wait for all that is of it
+        # one ID, so that notebook nodes wait for all its messages
+        begin = {"_msgid": uuid4().hex[:16]}
 
         def send() -> None:
             if part == "this":
@@ -271,7 +271,7 @@ class Desk:
         return {**runtime_services(), FlowFolder: folder, Variables: self.flow._variables}
 
     async def _reach(self, flow: list[Any], sandbox: bool | None = None) -> dict[str, Any]:
-        """Return what a flow that is being imported reaches."""
+        """Return the paths and hosts that a flow being imported would access."""
         from vgd_kernel.notebook.reach import preview_reach
 
         return await asyncio.to_thread(
@@ -285,7 +285,7 @@ class Desk:
         return file.parent if file else Path.cwd()
 
     async def _run_tests(self, names: Sequence[str] | None = None) -> list[dict[str, Any]]:
-        """Play test cases that the flow carries, all of them or by name."""
+        """Run the flow's test cases, all of them or by name."""
         from vgd_kernel.testing import run_case
 
         document = FlowDocument(self.flow._with_snapshots().entries())
@@ -323,7 +323,7 @@ class Desk:
 
 
 def _revision_questions(flow: Flow) -> dict[str, Ask]:
-    """Return what a canvas may ask of the revisions of its flow."""
+    """Return the request handlers for a flow's revisions."""
 
     async def listed() -> dict[str, Any]:
         return {"revisions": [asdict(each) for each in await asyncio.to_thread(flow.revisions)]}

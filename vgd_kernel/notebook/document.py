@@ -1,11 +1,10 @@
-"""Runs the flow of a JupyterLab document in a kernel of its own: the same desk, over a comm.
+"""Runs the flow of a JupyterLab flow document in a dedicated kernel, over a comm.
 
-The document opens a comm to `TARGET` in a kernel that was started for it, and sends
-``{"kind": "flow", "entries": [...]}`` before what needs the flow as it is; commands, questions and
-frames are those of the notebook's canvas. A flow is kept by its path, so a page that is reloaded
-finds its run again; several pages of one document see the same run. ``{"kind": "renamed", "path":
-...}`` says that the document has another path now. ``{"kind": "draft", "entries": [...]}`` follows
-an edit, and only updates which nodes are marked as stale.
+The document opens a comm to `TARGET` and sends ``{"kind": "flow", "entries": [...]}`` before
+anything that needs the current flow. Commands, requests and frames are those of the notebook
+canvas. Sessions are keyed by path, so reloaded and additional pages see the same run. ``{"kind":
+"renamed", "path": ...}`` reports a new path. ``{"kind": "draft", "entries": [...]}`` follows an
+edit, and only updates which nodes are marked as stale.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ logger = logging.getLogger(__name__)
 
 
 class Comm(Protocol):
-    """What is used of a comm."""
+    """The part of the Jupyter comm interface that is used here."""
 
     def send(self, data: Mapping[str, Any]) -> None:
         """Send data."""
@@ -42,12 +41,12 @@ class Comm(Protocol):
 
 
 class DocumentFlow(Flow):
-    """The flow of a document: what is drawn lies in its own file, and nothing is kept beside it."""
+    """The flow of a document. Canvas changes are stored in its file, not in a notebook."""
 
     document_file: Path | None = None
 
     def take_edits(self) -> None:
-        """Do nothing: the page hands over the flow as drawn."""
+        """Do nothing, because the page sends the flow with its edits."""
 
     def source_file(self) -> Path | None:
         """Return the absolute path of the document, if the server's root folder is known."""
@@ -55,15 +54,10 @@ class DocumentFlow(Flow):
 
 
 class FlowDocumentDesk:
-    """The desk of one document, and the pages that are open on it."""
+    """The canvas backend of one document, and the pages that have it open."""
 
     def __init__(self, path: str, renamed: Callable[[FlowDocumentDesk, str], None]) -> None:
-        """Begin with an empty flow.
-
-        Args:
-            path: Of the document.
-            renamed: Is told when the document has another path.
-        """
+        """Start with an empty flow. ``renamed`` is called when the document's path changes."""
         self.flow = DocumentFlow(
             path.rsplit("/", 1)[-1].removesuffix(".json").removesuffix(".flow")
         )
@@ -78,7 +72,7 @@ class FlowDocumentDesk:
         self.flow.serve(self.desk)
 
     def _locate(self, path: str) -> None:
-        """Note where the document is; the kernel stays where it began when only the file moves."""
+        """Record the document's location. The kernel's working directory does not follow it."""
         file = self._root and self._root / path
         self.flow.document_file = file if file and file.parent.is_dir() else None
 
@@ -99,7 +93,7 @@ class FlowDocumentDesk:
                 comm.send(dict(frame))
 
     def receive(self, data: Mapping[str, Any]) -> None:
-        """Take in the flow, a command or a question."""
+        """Handle a message from a page: the flow, a command or a request."""
         try:
             match data.get("kind"):
                 case "flow":
@@ -115,7 +109,7 @@ class FlowDocumentDesk:
                     self._renamed(self, str(data["path"]))
         except VgdError as error:
             self.post({"kind": "notice", "level": "error", "message": str(error)})
-        except Exception as error:  # boundary: the person sees it on the canvas
+        except Exception as error:  # boundary: shown on the canvas
             logger.warning("%s failed", data.get("kind"), exc_info=True)
             text = str(error) or type(error).__name__
             self.post({"kind": "notice", "level": "error", "message": text})
@@ -134,7 +128,7 @@ def _server_root(path: str) -> Path | None:
 
 
 def register(shell: Any) -> None:
-    """Listen for documents, in a kernel; elsewhere there are none."""
+    """Register the comm target for flow documents. Does nothing outside a kernel."""
     manager = getattr(getattr(shell, "kernel", None), "comm_manager", None)
     if manager is None:
         return

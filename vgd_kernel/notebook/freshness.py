@@ -1,4 +1,4 @@
-"""Tells a canvas which nodes are stale, and which results the latest run has reused."""
+"""Reports to a canvas which nodes are stale, and which results the latest run reused."""
 
 from __future__ import annotations
 
@@ -11,14 +11,13 @@ from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.results import ResultStore, RunResults
 
 _PAUSE_S = 0.05
-"""One edit is many changes of the document; they make one frame."""
+"""Debounces the many document changes of one edit into one frame."""
 
 
 class Freshness:
     """Compares a flow with what ran last, and keeps the results that the next run may reuse."""
 
     def __init__(self, flow: FlowDocument, post: Callable[[Mapping[str, Any]], None]) -> None:
-        """Start with a flow that has not run."""
         self._flow = flow
         self._post = post
         self._store = ResultStore()
@@ -39,7 +38,7 @@ class Freshness:
         return self._results
 
     def started(self, document: FlowDocument, *, is_part: bool) -> None:
-        """Note what runs now. Of a flow that runs in part, the other nodes stay stale."""
+        """Record the flow that is running. In a partial run, the other nodes stay stale."""
         ran = definitions_of(self._flow if is_part else document)
         if is_part and self._ran is not None:
             skipped = {entry["id"] for entry in document if entry.get("d")}
@@ -49,7 +48,7 @@ class Freshness:
         self.edited()
 
     def edited(self, draft: FlowDocument | None = None) -> None:
-        """Note a change of the flow, or what a page has drawn and not handed over yet."""
+        """Record a change to the flow, or a draft that a page has not submitted yet."""
         self._draft = draft
         self.update()
 
@@ -62,7 +61,7 @@ class Freshness:
         return stale, [id for id in reused if id not in ids]
 
     def update(self) -> None:
-        """Post a frame soon, if there is news. Safe from any thread."""
+        """Schedule a frame if the state has changed. Thread-safe."""
         if self._ran is not None and not self._is_due:
             self._is_due = True
             loop = engine_loop().loop

@@ -1,4 +1,4 @@
-"""What differs in Voila and marimo, which show a live canvas but cannot save its changes."""
+"""Support for Voila and marimo, which show a live canvas but cannot save its changes."""
 
 from __future__ import annotations
 
@@ -35,7 +35,6 @@ class MarimoCell:
     """One execution of a marimo cell."""
 
     def __init__(self, marimo: Any) -> None:
-        """Refer to the cell that is running now."""
         self._probe = marimo.Thread()  # never started: the only public sign of a cell's lifetime
         thread = threading.current_thread()  # `marimo run` has one for each visitor
         self._session = threading.main_thread() if isinstance(thread, marimo.Thread) else thread

@@ -13,7 +13,7 @@ from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.notebook.loop import engine_loop
 
 FINISH_S = 600.0
-"""How long a flow may go on after the last cell."""
+"""How long a flow may keep running after the last cell."""
 
 GRACE_S = 10.0
 """The same for a flow that repeats or is supervised. It may never be idle, which is no failure."""
@@ -25,7 +25,6 @@ class JobFlow:
     """The outcome of one run."""
 
     def __init__(self) -> None:
-        """Begin without a run, because nodes can fail while it starts."""
         self._is_supervised = False
         self._run: Run | None = None
         self._name = self._error = ""
@@ -36,7 +35,7 @@ class JobFlow:
         self._is_supervised = True
 
     def observe(self, event: Event) -> None:
-        """Keep the first error that no catch node took."""
+        """Record the first uncaught error."""
         if isinstance(event, LogRecord) and event.level == "error" and not self._error:
             self._error = f'node "{event.name or event.node}": {event.text}'
 

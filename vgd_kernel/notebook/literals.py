@@ -14,7 +14,7 @@ from collections.abc import Container, Iterable
 from typing import Any
 
 MOST_CHARACTERS = 10_000
-"""What is longer is data: it belongs into a file or a message, not into code."""
+"""The longest literal. Anything longer is data, and belongs in a file or a message."""
 
 WIDTH = 88
 """Longest line, where a value can be broken."""
@@ -25,27 +25,27 @@ _BY_REPR = (datetime.date, datetime.time, datetime.timedelta, datetime.timezone)
 
 
 class NoLiteralError(ValueError):
-    """A value has no text that a person would write; the message says what it is."""
+    """A value cannot be written as a readable literal. The message describes the value."""
 
 
 class Literals:
-    """Writes values, and keeps which modules their texts need.
+    """Renders values as Python source, for the constants in a node's code.
 
     Attributes:
-        imports: The statements that import these modules.
+        imports: The import statements that the rendered values need.
     """
 
     def __init__(self, taken: Container[str] = ()) -> None:
-        """Need nothing yet; ``taken``: names that mean something else around the texts."""
+        """``taken`` holds the names that are already used in the surrounding code."""
         self.imports: set[str] = set()
         self._taken = taken
         self._left = 0
 
     def write(self, value: Any) -> str:
-        """Return the text of a value.
+        """Return the source for a value.
 
         Raises:
-            NoLiteralError: It has none, or one of more than `MOST_CHARACTERS`.
+            NoLiteralError: It has no literal form, or that exceeds `MAX_CHARACTERS`.
         """
         self._left = MOST_CHARACTERS
         return self._text(value, 0)
@@ -128,7 +128,7 @@ class Literals:
         raise NoLiteralError(f"is a {type(value).__module__}.{kind}")
 
     def _module(self, name: str) -> str:
-        """Return by which name a module is there, once it is imported."""
+        """Record an import of a module, and return the name that it is bound to."""
         own = f"{name}_" if name in self._taken else name
         self.imports.add(f"import {name}" if own == name else f"import {name} as {own}")
         return own

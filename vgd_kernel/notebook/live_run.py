@@ -1,4 +1,4 @@
-"""A flow that runs in this process, as a notebook sees it: blocking calls, Python values."""
+"""`LiveRun`: the notebook API for a flow that runs in this process."""
 
 from __future__ import annotations
 
@@ -62,19 +62,18 @@ _IDLE_WAIT_S, _FIRST_VALUE_WAIT_S = 10.0, 120.0
 """How long `LiveRun.output` waits by default for an idle flow, and then for a first value."""
 
 MOST_ROWS = 12
-"""Nodes that the table of a run names: those with most messages."""
+"""The number of nodes in a run's summary table. The busiest nodes are shown."""
 
 KEPT = 10_000
-"""Debug messages and log lines that a run keeps for `LiveRun.messages` and `LiveRun.logs`.
-
-Of large messages it keeps fewer: `vgd_kernel.engine.debugging.buffers`."""
+"""The number of events retained for `LiveRun.messages` and `LiveRun.logs`. Fewer are retained if
+messages are large; see `vgd_kernel.engine.debugging.buffers`."""
 
 _KEEPING: WeakValueDictionary[Path, LiveRun] = WeakValueDictionary()
-"""The runs of this process that keep their state, by its file."""
+"""The runs of this process that persist their state, by state file."""
 
 PostFrame = Callable[[dict[str, Any]], None]
 State = str | Path | Mapping[str, Any] | None
-"""File or folder that keeps node states and contexts, or a snapshot of them to go on from."""
+"""A file or folder that persists node state and context, or a snapshot to resume from."""
 
 
 class LiveRun(ExtendedRun):
@@ -143,7 +142,7 @@ class LiveRun(ExtendedRun):
 
         looking = inspection or Inspection()
         looking.retention.policy = "first" if keep_data is None else "all" if keep_data else "none"
-        # on the way to a node unchanged notebooks need not run again; from it on they do
+        # Unchanged notebooks are reused upstream of a node, but run again from that node on.
         resumed = {RESUMED_SINCE: "0" if part[0] == "to" else "inf"} if part else {}
         snapshot = state if isinstance(state, Mapping) else None
         path = None if state is None or isinstance(state, Mapping) else Path(state).resolve()
@@ -156,7 +155,7 @@ class LiveRun(ExtendedRun):
             folder=RunFolder.of_file(file, shares_modules=True),
         )  # fmt: skip
         frozen = FlowDocument(document.entries())
-        if path is not None and (before := _KEEPING.get(path)):  # mostly of the same cell
+        if path is not None and (before := _KEEPING.get(path)):  # usually from the same cell
             before.stop()
         types = registry.copy()
         types.add(Pinned, replace=True)
@@ -176,7 +175,7 @@ class LiveRun(ExtendedRun):
             outcome.register(run.engine, frozen)
         try:
             engine_loop().wait(run.engine.wait_listening())
-        except BaseException:  # an interrupt: nobody would have the run to stop it
+        except BaseException:  # after an interrupt, the caller has no run to stop
             run.stop()
             raise
         return run
@@ -354,7 +353,8 @@ class LiveRun(ExtendedRun):
 
     def press_starts(self, node: str) -> None:
         """Trigger the inject nodes and pinned nodes that are upstream of a node (by ID)."""
-        begin = {"_msgid": uuid4().hex[:16]}  # one beginning: notebooks wait for all that is of it
+        # one ID, so that notebook nodes wait for all its messages
+        begin = {"_msgid": uuid4().hex[:16]}
         for id in starts_of(self.document, nodes_of(self.document, node, "to")):
             entry = self.document.entry(id)
             if pins_of(entry) is None or fires_on(entry, self.document, self._registry) != "start":
@@ -426,7 +426,7 @@ class LiveRun(ExtendedRun):
     def _subscribe(
         self, id: str | None, listener: Listener
     ) -> tuple[list[Message], Callable[[], None]]:
-        """Return the messages so far, and tell a listener of all that come."""
+        """Register a listener. Return the messages so far and a function that unsubscribes."""
         own = (id, listener)
 
         def begin() -> list[Message]:
@@ -665,7 +665,6 @@ class LiveRun(ExtendedRun):
                 post(last)
 
     def __enter__(self) -> Self:
-        """Return itself."""
         return self
 
     def __exit__(
@@ -678,7 +677,6 @@ class LiveRun(ExtendedRun):
         self.stop()
 
     async def __aenter__(self) -> Self:
-        """Return itself."""
         return self
 
     async def __aexit__(
@@ -691,7 +689,6 @@ class LiveRun(ExtendedRun):
         await self.astop()
 
     def __repr__(self) -> str:
-        """Say what runs, or ran, and what went through it."""
         state = "running" if self._running else "stopped"
         counted = self._run.counters().values()
         received = sum(node.received for node in counted)
@@ -742,7 +739,7 @@ def _value_of(found: RetainedMessage, *, whole: bool) -> Any:
 
 
 def _start_limit_s(document: FlowDocument) -> float | None:
-    return None if declarations(document) else CALL_TIMEOUT_S  # packages take their time
+    return None if declarations(document) else CALL_TIMEOUT_S  # installs can be slow
 
 
 def _runnable(document: FlowDocument, registry: Registry, *, pins: bool) -> FlowDocument:

@@ -1,4 +1,4 @@
-"""The engine's thread: one asyncio loop beside the notebook's own, so flows run between cells."""
+"""The engine's thread: a separate asyncio loop, so that flows keep running between cells."""
 
 from __future__ import annotations
 
@@ -15,18 +15,17 @@ from vgd_kernel.system import thread_directory
 ResultT = TypeVar("ResultT")
 
 CALL_TIMEOUT_S = 60.0
-"""Longest wait for the engine's thread; a node that blocks it is interrupted before (30 s)."""
+"""The timeout for the engine's thread. A blocking node is interrupted sooner (30 s)."""
 
 
 TELL_S = 0.2
-"""How often somebody who waits is told how far it is."""
+"""The interval between progress callbacks."""
 
 
 class EngineLoop:
     """A daemon thread with an asyncio loop; calls from other threads wait for their result."""
 
     def __init__(self) -> None:
-        """Start the thread."""
         self.loop = asyncio.new_event_loop()
         self._thread = threading.Thread(
             target=self.loop.run_forever, name="vgd-engine", daemon=True
@@ -52,11 +51,11 @@ class EngineLoop:
             ) from None
 
     def watch(self, work: Coroutine[Any, Any, ResultT], tell: Callable[[], None]) -> ResultT:
-        """Do what `wait` does, for work that takes long; an interrupted wait ends the work.
+        """Like `wait`, without a timeout. Interrupting the wait cancels the work.
 
         Args:
-            work: What to run; it ends by itself.
-            tell: Called on the caller's thread, `TELL_S` apart, while the work goes on.
+            work: The coroutine, which must finish by itself.
+            on_tick: Called on the caller's thread every `PROGRESS_S` while the work runs.
         """
         future = self._begin(work)
         try:

@@ -1,4 +1,4 @@
-"""The magics of the kernel, ``%vgd`` and ``%%flow``, and what it completes."""
+"""Registers the ``%vgd`` and ``%%flow`` magics and tab completion with IPython."""
 
 from __future__ import annotations
 

@@ -21,15 +21,15 @@ Listener = Callable[[Message | None], None]
 """Takes each message that arrives, on the engine's thread; None when the run has stopped."""
 
 Subscribe = Callable[[Listener], tuple[list[Message], Callable[[], None]]]
-"""Returns the messages so far and what ends the subscription; none is missed in between."""
+"""Returns the messages so far and an unsubscribe function. No message is missed."""
 
 
 KEPT = 10_000
-"""Messages that wait for a reader that is slow; the oldest go when there are more."""
+"""The number of messages buffered for a slow reader. The oldest are dropped first."""
 
 
 MOST_ROWS = 10
-"""Messages that are shown of a long list: the last ones."""
+"""The number of trailing messages that are displayed from a long list."""
 
 
 class ShownMessage(Message):
@@ -80,7 +80,6 @@ class Messages(ShownMessages):
     """
 
     def __init__(self, messages: Iterable[Message], subscribe: Subscribe) -> None:
-        """Keep the messages so far."""
         super().__init__(messages)
         self._subscribe = subscribe
 
@@ -137,9 +136,9 @@ class Messages(ShownMessages):
 
 
 def payload_frame(values: Iterable[Any]) -> pd.DataFrame:
-    """Return payloads as one DataFrame: a row per dict, rows of lists and tables joined.
+    """Return payloads as one DataFrame: a row per dict, with lists and tables concatenated.
 
-    Values that are neither stand in the column ``payload``.
+    Other values go in the column ``payload``.
     """
     import pandas as pd
 

@@ -1,7 +1,7 @@
-"""What a function needs of the notebook around it, as code that stands above it in a node.
+"""Collects a notebook function's dependencies as source code for a Python node.
 
-A node runs in other processes, too, so its code stands alone, and a person reads it: imports, then
-constants as literals, then functions and classes as their source, each with what it needs in turn.
+A node also runs in other processes, so its code must be self-contained and readable: imports, then
+constants as literals, then functions and classes with their own dependencies.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ NODE_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state", "d
 """Names that the code of a ``python`` node sees besides Python's own."""
 
 _SECRET = re.compile(r"(?i)passw|secret|credential|token$|api_?key|private_?key")
-"""Names of texts that must not stand readable in a flow."""
+"""Matches the names of strings that must not be stored in a flow as plain text."""
 
 
 class NeededCode:
-    """Gathers what a function needs."""
+    """Collects the imports, constants and definitions that a function uses."""
 
     def __init__(
         self,
@@ -41,13 +41,13 @@ class NeededCode:
         known: Iterable[str] = (),
         sources: Mapping[str, str] | None = None,
     ) -> None:
-        """Need nothing yet.
+        """Start with no dependencies.
 
         Args:
-            function: Name of the function, for what is refused.
-            home: Name of its module; functions and classes of others are imported.
-            known: Further names that mean something where the code will stand.
-            sources: Source of functions and imports by name that have no value yet.
+            function: The function's name, for error messages.
+            home: The name of its module. Functions and classes of other modules are imported.
+            known: Other names that will be defined where the code runs.
+            sources: The source of functions and imports that have not been executed yet, by name.
         """
         self._function = function
         self._homes = {"__main__", home}
@@ -60,10 +60,10 @@ class NeededCode:
         self._definitions: list[str] = []
 
     def take(self, names: Iterable[str], namespace: Mapping[str, Any]) -> None:
-        """Take along what some names mean, and what that needs.
+        """Add the definitions of some names, and their dependencies.
 
         Raises:
-            FunctionCodeError: It cannot be written down.
+            FunctionCodeError: A value cannot be written as code.
         """
         names = set(names)
         self._used |= names
@@ -171,13 +171,13 @@ def refused(function: str, seen: str, expected: str, action: str) -> FunctionCod
 
 
 def used_by(source: str) -> set[str]:
-    """Return the names that a definition takes from outside of itself."""
+    """Return the free variables of a definition."""
     names = names_of(source, 0)
     return names.reads.union(*(each.reads for each in names.definitions.values()))
 
 
 def namespace_of(value: Any, otherwise: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return what the names in a function mean: those of functions around it, and its module's."""
+    """Return a function's namespace: its closure variables and its module's globals."""
     function = inspect.unwrap(value) if callable(value) else value
     if not isinstance(function, FunctionType):
         return otherwise

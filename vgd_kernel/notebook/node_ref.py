@@ -34,7 +34,7 @@ else:
     OutputMethods = object
 
 NodeLike = Node | str | Callable[..., Any]
-"""What can be added to a flow: a node's config, a type name, or a Python function."""
+"""Anything that can be added to a flow: a node config, a type name or a function."""
 
 
 class _Chain(OutputMethods):
@@ -180,12 +180,11 @@ class NodeRef(_Chain, NodeId):
         return target
 
     def __repr__(self) -> str:
-        """Return type and id."""
         return f'<{self.entry["type"]} "{self.id}">'
 
 
 def check_ports(source: NodeRef, target: NodeRef) -> None:
-    """Refuse a wire that no person could draw on the canvas.
+    """Reject a wire that could not be drawn on the canvas.
 
     Raises:
         UnknownNodeError: The source has no such output, the target has no input, or they are in
@@ -214,7 +213,7 @@ def check_ports(source: NodeRef, target: NodeRef) -> None:
 
 
 def check_names(cls: type[Node], fields: Collection[str]) -> None:
-    """Refuse fields with almost the name of one that a type has.
+    """Reject field names that look like misspellings of a node type's fields.
 
     Warns about a parameter of the node method that is not a field, because the node ignores it.
 
@@ -236,13 +235,12 @@ def check_names(cls: type[Node], fields: Collection[str]) -> None:
 
 
 def function_code(function: Callable[..., Any]) -> str:
-    """Return the code of a ``python`` node that does what a Python function does.
+    """Return the code of a ``python`` node that is equivalent to a Python function.
 
-    The node runs in other processes too, so its code stands alone: above the function stands what
-    it uses of the notebook (`needed_code`).
+    The node also runs in other processes, so the code includes the function's `dependencies`.
 
     Raises:
-        FunctionCodeError: It has no source, or uses what cannot be written down.
+        FunctionCodeError: It has no source, or uses a value that cannot be written as code.
     """
     name = getattr(function, "__name__", repr(function))
     source = source_of(function)

@@ -1,4 +1,4 @@
-"""What a cell's output holds of a flow: the live canvas, and what shows without a kernel."""
+"""Builds a flow's cell output: the live canvas, plus fallbacks that need no kernel."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
 
 
 VERSION = 1
-"""Of the data; a page that does not know it shows the picture."""
+"""The version of the output data. A page that does not support it shows the SVG."""
 
 LIMIT_CHARACTERS = 1_000_000
-"""Of the entries as JSON, about 5,000 nodes; larger flows keep the picture alone."""
+"""The largest JSON size of the entries, about 5,000 nodes. Larger flows store only the SVG."""
 
 
 def saved_output(flow: Flow) -> dict[str, Any]:
-    """Return what an output keeps for those who have no kernel."""
+    """Return the MIME data that is displayed without a kernel."""
     data: dict[str, Any] = {"version": VERSION, "title": flow.name}
     entries = [without_secrets(entry, flow.registry) for entry in flow.canonical()]
     if len(json.dumps(entries)) <= LIMIT_CHARACTERS:
@@ -58,11 +58,11 @@ def output_of(flow: Flow) -> tuple[dict[str, Any], dict[str, Any]]:
 
 
 def _is_watched() -> bool:
-    """Tell whether somebody may look at the output while its kernel lives.
+    """Return whether a user may see the output while its kernel is alive.
 
-    Papermill and nbconvert run notebooks for later: they would store the state of a widget, and
-    pages made of such a notebook prefer a dead widget to the picture. They are the clients that
-    cannot ask a person for input. Voila is one, too, but shows what it ran.
+    Papermill and nbconvert would save the widget's state, and pages exported from such a notebook
+    prefer the dead widget to the SVG. They are recognized by not allowing input. Voila does not
+    allow input either, but displays its outputs live.
     """
     if "IPython" not in sys.modules or is_voila():
         return True

@@ -23,17 +23,23 @@ Receive = Callable[[Any, Any, list[memoryview]], None]
 
 
 class Pages:
-    """All pages of JupyterLab that show one widget."""
+    """The JupyterLab pages that show one widget, each over its own comm.
+
+    JupyterLab's extension contains the canvas and does not need the widget's code. A page opens a
+    comm to `TARGET` and names the widget in its output. It gets ``{"kind": "traits", "traits":
+    {...}}``, and then exchanges the same messages as a widget view. For an unknown widget, the
+    kernel closes the comm, which means that the flow must be run again.
+    """
 
     def __init__(
         self, widget: str, *, traits: Callable[[], dict[str, Any]], receive: Receive
     ) -> None:
-        """Wait for pages.
+        """Register the comm target.
 
         Args:
-            widget: Id of the widget's model, as it stands in outputs.
-            traits: Returns what a page must know first.
-            receive: Gets what pages send, as the widget gets it from its views.
+            widget: The widget's model ID, as stored in outputs.
+            traits: Returns the traits that a new page needs.
+            receive: Handles the messages from pages, like those from the widget's views.
         """
         self._traits = traits
         self._receive = receive
@@ -43,7 +49,7 @@ class Pages:
 
     def open(self, page: BaseComm) -> None:
         """Serve one more page."""
-        # ipykernel would hand what comes to the thread that sent last: to that of the running cell
+        # Otherwise ipykernel routes messages to the last sender's thread, which runs the cell.
         page._reply_subshell_for = lambda data, sent_to: sent_to  # type: ignore[attr-defined]
         page.on_msg(self._hear)
         page.on_close(lambda _: self._pages.remove(page))
@@ -56,11 +62,10 @@ class Pages:
             page.send(dict(content), buffers=list(buffers))
 
     def change(self, name: str, value: Any) -> None:
-        """Tell the pages of a trait that has changed."""
+        """Notify the pages of a changed trait."""
         self.send({"kind": "traits", "traits": {name: value}})
 
     def close(self) -> None:
-        """Let go of all pages."""
         while self._pages:
             self._pages.pop().close()
 

@@ -1,8 +1,8 @@
-"""Which runs use pins: only those that a person started in a notebook, a canvas or a script.
+"""Decides whether a run uses pinned data: only interactive runs and plain scripts do.
 
 Deployments, ``vgd run``, flow jobs and test cases never get here. Everything else starts a flow
-with `Flow.run`, so this module has to find out who is calling. A plain script gets the pins, as it
-is a place to develop a flow, and every run that uses them says so on standard error.
+with `Flow.run`, so this module has to identify the caller. A plain script uses pins because it is a
+place to develop a flow. Every run that uses them reports that on standard error.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ def with_usable_pins(document: FlowDocument, *, pins: bool) -> FlowDocument:
 
 
 def why_pins_are_ignored(document: FlowDocument) -> str:
-    """Return why a flow's pins do not apply even when a person runs it, or an empty string."""
+    """Return why a flow's pins are ignored even in an interactive run, or an empty string."""
     if any(pins_of(entry) is not None for entry in document):
         for entry in document:
             if not entry.get("d") and has_role(entry, "public"):

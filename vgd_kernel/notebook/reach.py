@@ -1,4 +1,4 @@
-"""What a flow reaches, worked out in the kernel for the Import and Deploy dialogs."""
+"""Previews the paths and hosts that a flow would access, for the Import and Deploy dialogs."""
 
 from __future__ import annotations
 

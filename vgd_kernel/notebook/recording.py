@@ -1,4 +1,4 @@
-"""A recording of a flow in a notebook: go through it, replay it, keep it, make a test of it."""
+"""`FlowRecording`: inspect, replay and save a run's messages, or turn them into a test case."""
 
 from __future__ import annotations
 
@@ -74,7 +74,6 @@ class FlowRecording(Sequence[Delivery]):
         return self.data[index]
 
     def __iter__(self) -> Iterator[Delivery]:
-        """Go through the deliveries in order."""
         return iter(self.data)
 
     def at(self, step: int) -> Moment:
@@ -157,7 +156,6 @@ class FlowRecording(Sequence[Delivery]):
             ) from None
 
     def __enter__(self) -> Self:
-        """Return itself."""
         return self
 
     def __exit__(
@@ -166,11 +164,10 @@ class FlowRecording(Sequence[Delivery]):
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        """Record no more."""
+        """Stop recording."""
         self.stop()
 
     def __repr__(self) -> str:
-        """Say how much there is."""
         state = "recording" if self.running else "recorded"
         found = self.data
         nodes = len({each.node for each in found})

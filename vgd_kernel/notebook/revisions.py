@@ -1,4 +1,4 @@
-"""Revisions of a flow in a notebook: their store, and how they are shown."""
+"""Opens the revision store, and displays revisions and diffs in a notebook."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Revisions(tuple[FlowRevision, ...]):
 
 
 class Differences(tuple[EntryDifference, ...]):
-    """What differs between two flows; told line by line."""
+    """The differences between two flows, displayed line by line."""
 
     def __str__(self) -> str:
         """Return a line per entry, and one per field below it."""

@@ -1,4 +1,4 @@
-"""The server that this process talks to: found once, or started when there is none."""
+"""`connect`: finds the server for this process, or starts a private one."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def _client_class() -> type[Client]:
 
 
 def _is_connected() -> bool:
-    """Tell whether the server of before is still there; one that was started again is another."""
+    """Return whether the cached client's server is still running. A restart counts as new."""
     if _connected and _connected[0].has_ended:
         _connected.pop().close()
     return bool(_connected)
@@ -100,6 +100,6 @@ def _find(tell: Callable[[str], None], *, private: bool) -> Client:
 
 
 def _is_interactive() -> bool:
-    """Tell whether this is a kernel, or a Python that a person types into."""
+    """Return whether this is a kernel or an interactive Python session."""
     shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     return shell is not None or hasattr(sys, "ps1") or bool(sys.flags.interactive)

@@ -1,4 +1,4 @@
-"""What the views of a flow show, for one that comes later."""
+"""Caches the frames sent to a canvas, to replay them to views that open later."""
 
 from __future__ import annotations
 
@@ -7,14 +7,13 @@ from collections.abc import Mapping
 from typing import Any
 
 _EVENTS_KEPT = 100
-"""Events that a reloaded page gets again; the canvas itself keeps 500."""
+"""The number of events replayed to a reloaded page. The canvas itself retains 500."""
 
 
 class Shown:
-    """What the views show of the run, for a view that comes later (a reloaded page)."""
+    """The accumulated run state that a new or reloaded view needs."""
 
     def __init__(self) -> None:
-        """Start with nothing shown."""
         self._state: Mapping[str, Any] | None = None
         self._nodes: dict[str, Any] = {}
         self._events: deque[Any] = deque(maxlen=_EVENTS_KEPT)
@@ -24,7 +23,7 @@ class Shown:
         self._latest: dict[str, Mapping[str, Any]] = {}
 
     def take(self, frame: Mapping[str, Any]) -> None:
-        """Take note of a frame that goes out."""
+        """Record an outgoing frame."""
         if frame.get("kind") == "state":
             if frame.get("running") and not (self._state or {}).get("running"):
                 self._nodes.clear()

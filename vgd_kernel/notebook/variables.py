@@ -50,7 +50,6 @@ class FlowVariables(Snapshots):
     """
 
     def __init__(self, flow: BaseFlow) -> None:
-        """Start with the variables of the notebook, if there is one."""
         self._flow = flow
         self._namespaces: dict[str, Mapping[str, Any]] = {}
         self._held: dict[str, Any] = {}
@@ -85,7 +84,7 @@ class FlowVariables(Snapshots):
         return name
 
     def release_added(self) -> None:
-        """Stop keeping the values that variables had when they were added."""
+        """Release the values that variables had when they were added."""
         self._added = {
             name: added
             for name, added in self._added.items()
@@ -225,7 +224,7 @@ def _data_variables() -> Iterator[tuple[str, Any]]:
     hidden = getattr(_shell(), "user_ns_hidden", {})
     for name, value in dict(_user_namespace()).items():
         is_ours = str(type(value).__module__).startswith("vgd_kernel")
-        is_code = callable(value) or issubclass(type(value), ModuleType)  # asks no proxy
+        is_code = callable(value) or issubclass(type(value), ModuleType)  # avoids proxies
         if not (name.startswith("_") or hidden.get(name, _MISSING) is value or is_ours or is_code):
             yield name, value
 

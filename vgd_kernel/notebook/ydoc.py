@@ -1,9 +1,8 @@
-"""The server's half of a flow document that several people edit (entry point ``vgdflow``).
+"""The server-side Yjs document for collaborative editing of flow files (``vgdflow``).
 
-A text that is not a flow is kept as it is under ``meta`` and written back as it is: a broken file
-is never overwritten. The canvas shows its error instead of nodes. The server saves a room whenever
-somebody opens it; so a file that nobody has edited keeps its own bytes, and one that was edited its
-style (`vgd_kernel.model.document.file_style`).
+A file that is not a valid flow is stored under ``meta`` and written back unchanged, and the canvas
+shows its error. The server saves a room whenever it is opened, so an unedited file keeps its exact
+bytes and an edited one keeps its style (`vgd_kernel.model.document.file_style`).
 """
 
 from __future__ import annotations
@@ -35,13 +34,12 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
     """A flow file as a shared document; see `vgd_kernel.notebook.ysync` for its structure."""
 
     def __init__(self, ydoc: SharedDoc | None = None, awareness: Awareness | None = None) -> None:
-        """Take a shared document, a new one by default."""
         super().__init__(ydoc, awareness)
         self._nodes, self._order, self._meta = roots(self._ydoc)
         for root in (self._nodes, self._order, self._meta):
             self.undo_manager.expand_scope(root)
         self._style = FileStyle(_NEW)
-        self._told = self._kept = ""  # what was handed out last, and what lies on the disk
+        self._told = self._kept = ""  # the text last returned, and the text on disk
 
     @property
     def version(self) -> str:
@@ -55,14 +53,14 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
             return broken
         entries = read_entries(self._ydoc)
         self._told = FlowDocument(entries).to_json()
-        # a room takes in a file by another document: it knows the text only from `meta`
+        # A room loads a file through another document, so the text is only available in `meta`.
         source = self._meta.get("source", _NEW)
         if source != self._style.source:
             self._style = FileStyle(source)
         return self._style.write(entries)
 
     def set(self, value: str) -> None:
-        """Take in the text of the file; only what differs is written."""
+        """Load the text of the file, writing only the differences."""
         try:
             entries = parse_entries(value)
         except FlowSyntaxError:
@@ -94,8 +92,8 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
         return merge(parse_entries(self._kept), ours, entries)
 
     def _ask_for_saving(self) -> None:
-        """Change something once the server listens again: while it reads a file it does not."""
-        with contextlib.suppress(RuntimeError):  # no loop: nobody saves by himself
+        """Trigger a save with a delayed change. The server ignores changes while it loads."""
+        with contextlib.suppress(RuntimeError):  # without a loop there is no autosave
             loop = asyncio.get_running_loop()
             loop.call_later(_AFTER_READING_S, self._meta.__setitem__, "merged", time.time())
 

@@ -1,7 +1,8 @@
-"""What a person draws on the canvas of a notebook, stored in that notebook.
+"""Tracks the changes made on a notebook's canvas, and stores them in that notebook.
 
-`Drawn` merges what the code builds with what was drawn (`edits`, `identity`). `Keeping` stores the
-edits as a `record` in the notebook's metadata and in the flow's output, and as one of the `drafts`
-until the notebook is saved. `ownership` decides which record belongs to a flow, given what the
-kernel knows about its `notebook`. `canvas_file` reads the files that version 0.2.0 wrote.
+The `tracker` merges what the code builds with the canvas `edits`, matching nodes by `identity`. The
+`store` saves the edits as a `record` in the notebook's metadata and the flow's output, and in
+`drafts` until the notebook is saved. `ownership` decides which record belongs to a flow, given the
+running `notebook` and its `contents`. `canvas_file` reads the files of version 0.2.0. `flow_edits`
+is the API, and the ``cell_*`` modules write edits into code, starting at `cell_source`.
 """

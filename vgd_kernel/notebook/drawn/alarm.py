@@ -8,20 +8,14 @@ from collections.abc import Callable
 
 
 class Alarm:
-    """Calls a function some time after it was last set, but not for ever later than the first time.
+    """Calls a function on a timer thread once `set` has not been called for a while.
 
     Attributes:
-        quiet_s: How long nothing may have set it.
+        quiet_s: The pause that triggers the call.
     """
 
     def __init__(self, call: Callable[[], object], *, quiet_s: float, latest_s: float) -> None:
-        """Prepare.
-
-        Args:
-            call: What to call, on a thread of its own.
-            quiet_s: How long nothing may have set it.
-            latest_s: The longest wait, however often it is set.
-        """
+        """``latest_s`` is the longest delay, however often `set` is called."""
         self.quiet_s = quiet_s
         self._call = call
         self._latest_s = latest_s
@@ -30,7 +24,7 @@ class Alarm:
         self._first = self._last = 0.0
 
     def set(self) -> None:
-        """Call later."""
+        """Schedule or postpone the call."""
         with self._lock:
             self._last = time.monotonic()
             if self._timer is None:
@@ -38,7 +32,7 @@ class Alarm:
                 self._wait(self.quiet_s)
 
     def clear(self) -> None:
-        """Do not call."""
+        """Cancel the pending call."""
         with self._lock:
             if self._timer is not None:
                 self._timer.cancel()

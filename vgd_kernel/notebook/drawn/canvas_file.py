@@ -31,7 +31,7 @@ _CANVAS_ID = re.compile(r"[0-9a-f]{16}")
 
 @dataclass(frozen=True, slots=True)
 class CanvasFile:
-    """One file.
+    """The contents of one ``*.canvas.json`` file.
 
     Attributes:
         name: Its name.

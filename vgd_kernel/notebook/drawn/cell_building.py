@@ -1,4 +1,4 @@
-"""Which parts of a cell may build its flow, whether or not they are understood."""
+"""Static analysis that finds the expressions of a cell that may modify its flow."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ _LOOKING = frozenset({"display", "print", "len", "repr", "str", "list"})
 
 
 class Builders:
-    """Follows the names of a flow and its nodes through the statements of a cell."""
+    """Tracks the variables of a flow and its nodes through the statements of a cell."""
 
     def __init__(
         self, registry: Registry, flows: Iterable[str] = (), others: Iterable[str] = ()
     ) -> None:
-        """Begin with names that mean the flow, and others that may mean its nodes."""
+        """``flows`` are variables that hold the flow, and ``others`` may hold its nodes."""
         self._registry = registry
         self.flows = set(flows)
         self.names = {*self.flows, *others}

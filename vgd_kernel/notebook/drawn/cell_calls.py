@@ -20,13 +20,13 @@ Argument = ast.expr | ast.keyword
 
 @dataclass(slots=True)
 class MethodCall:
-    """The call that made a node.
+    """The node method call that created a node.
 
     Attributes:
         code: The call in the cell.
-        signature: Its method's.
-        arguments: What is written for each parameter.
-        computed: The parameters whose values only a run of the cell gives.
+        signature: The method's signature.
+        arguments: The argument expressions of each parameter.
+        computed: The parameters whose values are known only by running the cell.
     """
 
     code: ast.Call
@@ -106,7 +106,7 @@ class Imports:
     """Collects the imports that new code in a cell needs."""
 
     def __init__(self, text: CellText, taken: Container[str]) -> None:
-        """Take the cell, and the notebook's variables that an import must not replace."""
+        """``taken`` holds the notebook's variables, which an import must not shadow."""
         self._text, self._taken = text, taken
         self._stored = {name for each in text.tree.body for name in stored_names(each)}
         self._needed: dict[str, set[str]] = {}

@@ -1,4 +1,4 @@
-"""Changes of a flow as changes of the code that builds it, each where it belongs."""
+"""Translates the differences between two flows into minimal edits of a cell's source."""
 
 from __future__ import annotations
 
@@ -30,10 +30,10 @@ Wire = tuple[str, int, str]
 def edits_towards(
     text: CellText, reading: Reading, drawn: Sequence[Entry], taken: Container[str]
 ) -> Iterator[Edit]:
-    """Yield edits of a cell after which it builds the drawn flow, or comes closer to it.
+    """Yield source edits after which a cell builds the edited flow, or comes closer to it.
 
     Raises:
-        UnreadableError: Something was drawn that no simple code says.
+        UnreadableError: A canvas change cannot be expressed in simple code.
     """
     entries = reading.flow.entries()
     found = differences(entries, drawn)
@@ -104,7 +104,7 @@ class _Writer:
             self._set(difference.id, fields)
             return
         if "name" in fields and not _keyword(site, "id"):
-            fields = {"id": difference.id, **fields}  # it is made of the name
+            fields = {"id": difference.id, **fields}  # the default ID derives from the name
         added: dict[str, Any] = {}
         for key, value in fields.items():
             if written := _keyword(site, key):
@@ -142,7 +142,7 @@ class _Writer:
         if "x" in fields and "y" in fields:
             new["at"] = fields["x"], fields["y"]
         if "name" in fields and "id" not in site.arguments:
-            new["id"] = id  # it is made of the name
+            new["id"] = id  # the default ID derives from the name
         changed = changed_parameters(site, old, new, fields)
         if changed & site.computed:
             raise UnreadableError("a computed value was changed")
@@ -257,7 +257,7 @@ def _keyword(site: ast.expr, name: str) -> ast.keyword | None:
 
 
 def _replaced(text: CellText, node: ast.expr, value: Any) -> Iterator[Edit]:
-    """Yield the edits that make a literal another one; what stays of it keeps its layout."""
+    """Yield the edits that change a literal, preserving the layout of unchanged parts."""
     try:
         before = ast.literal_eval(node)
     except ValueError:

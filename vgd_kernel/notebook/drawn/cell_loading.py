@@ -19,7 +19,9 @@ from vgd_kernel.notebook.drawn.cell_text import CellText, Edit
 def loading(
     source: str, *, flow: str, file: str, registry: Registry, variables: Sequence[str] = ()
 ) -> str:
-    """Return the source of a cell with the line that loads a file.
+    """Return a cell's source with a line, after the code that builds the flow, to load a file.
+
+    The flow stays the same object, so later references to it or its nodes still work.
 
     Args:
         source: The cell.
@@ -52,7 +54,7 @@ def loading(
 
 
 def _loads(statement: ast.stmt, variable: str) -> bool:
-    """Tell whether a statement is a line as it is written here."""
+    """Return whether a statement is a load line that this module generated."""
     match statement:
         case ast.Expr(
             value=ast.Call(

@@ -1,9 +1,8 @@
-"""What a cell does to its flow, found by carrying out those statements alone.
+"""Interprets the statements of a cell that build its flow, without running the cell.
 
-Nothing of the cell runs: the calls that build a flow (node methods, ``add``, ``>>``, …) are
-repeated on a flow of our own. Where an argument is computed, its value is taken from the flow that
-the cell built. So a cell is understood when the repetition gives that same flow; and a changed cell
-is proven when its repetition gives the flow that was asked for.
+The building calls (node methods, ``add``, ``>>``, …) are replayed on a scratch flow. A computed
+argument takes its value from the flow that the cell really built. A cell is understood if the
+replay reproduces that flow, and an edited cell is verified if its replay gives the requested flow.
 """
 
 from __future__ import annotations
@@ -42,12 +41,12 @@ class UnreadableError(Exception):
 
 @dataclass(slots=True)
 class Computed:
-    """What expressions gave that are not carried out.
+    """The values of the expressions that are not evaluated.
 
     Attributes:
         code: The flow that the cell built.
-        values: By the text of the expression; a type and fields for what became a node.
-        learns: Unknown expressions are looked up in ``code``.
+        values: The values by expression source. For a node, its type and fields.
+        learns: Whether unknown expressions are looked up in ``code``.
     """
 
     code: Sequence[Entry]
@@ -55,7 +54,7 @@ class Computed:
     learns: bool = True
 
     def take(self, expression: ast.expr, value: Any) -> Any:
-        """Return the value of an expression; ``value`` is what the flow of the code says."""
+        """Return an expression's value. ``value`` is the one in the flow that the cell built."""
         text = ast.unparse(expression)
         if self.learns and not same(self.values.setdefault(text, value), value):
             raise UnreadableError(f"{text} has several values")
@@ -66,16 +65,16 @@ class Computed:
 
 @dataclass(slots=True)
 class Reading:
-    """What was understood of a cell.
+    """The result of interpreting a cell.
 
     Attributes:
         flow: The flow that it builds.
-        made: By id what a node was made of: a call of ``add`` or ``place``, or what `>>` added.
-        calls: By id the call of a node method that made a node.
-        wirings: Statements that draw nothing but one wire: (source, port, target).
-        last: Number of the last statement that changes the flow.
-        variables: By id and output the variable of a node, after that statement.
-        variable: Variable of the flow, likewise.
+        made: By node ID, the ``add`` or ``place`` call or the `>>` operand that created it.
+        calls: By node ID, the node method call that created it.
+        wirings: The statements that only add one wire, by (source, port, target).
+        last: The index of the last statement that changes the flow.
+        variables: The variable of each node ID and output, after that statement.
+        variable: The flow's variable, after that statement.
     """
 
     flow: Flow
@@ -88,10 +87,10 @@ class Reading:
 
 
 def read_cell(text: CellText, name: str, computed: Computed, new_flow: NewFlow) -> Reading:
-    """Carry out what a cell does to the flow of a name.
+    """Replay the statements of a cell that build the flow with this name.
 
     Raises:
-        UnreadableError: It makes no such flow, or in a way that is not understood.
+        UnreadableError: The cell creates no such flow, or uses unsupported code.
     """
     reader = _Reader(name, computed, new_flow)
     try:
@@ -163,7 +162,7 @@ class _Reader:
                     reading.wirings[wires[0].id, port, target] = statement
 
     def value(self, node: ast.expr) -> Any:
-        """Return what an expression gives, as far as it is of flows and nodes."""
+        """Return the flow or node that an expression evaluates to, or `_UNKNOWN`."""
         match node:
             case ast.Name():
                 return self.scope.get(node.id, _UNKNOWN)
@@ -339,7 +338,7 @@ class _Reader:
         return {"id": facts["id"], "raw": raw | known.get("raw", {})}
 
     def _made(self, type: str | None) -> Mapping[str, Any]:
-        """Return the entry that the code made here: the next one, as they stand in order."""
+        """Return the entry that the cell created at this point: the next one in order."""
         assert self.reading is not None
         flow = self.reading.flow
         for entry in self.computed.code if self.computed.learns else ():

@@ -1,9 +1,8 @@
-"""Writes what was drawn on a canvas into the code of its cell.
+"""Writes canvas changes into the source code of the flow's cell.
 
-Simple edits are made where the code says the same thing, so comments and layout stay. Each result
-is proven before it is used: the statements that build the flow are repeated, and must give the
-flow as drawn (`cell_reading`). Where that fails, where values are computed or much was drawn, one
-line loads the flow from a file, below the code that builds it.
+Simple changes are edited in place, so comments and layout are preserved. Each result is verified by
+replaying it (`cell_reading`). If that fails, values are computed or there are many changes, one
+line that loads the flow from a file is added after the code that builds it.
 """
 
 from __future__ import annotations
@@ -23,10 +22,10 @@ from vgd_kernel.notebook.drawn.cell_text import CellText, Edit
 _MAGIC = "%%flow"
 
 _ROUNDS = 4
-"""A node that gets a place moves those that stood beside it: they get one in the next round."""
+"""Positioning a node shifts auto-placed neighbors, which are positioned in the next round."""
 
 _MOST_LINES = 16
-"""Lines that may be added; who drew more than that finds it better in a file than in the cell."""
+"""The most lines that are added to a cell. Larger changes go into a file."""
 
 
 def rewritten_cell(
@@ -40,20 +39,20 @@ def rewritten_cell(
     variables: Sequence[str] = (),
     taken: Container[str] = (),
 ) -> tuple[str, bool]:
-    """Return the source of a cell that builds a flow as it was drawn.
+    """Return the source of a cell that builds the flow as shown on the canvas.
 
     Args:
-        source: The cell as it is.
+        source: The current source.
         code: The entries that it builds.
-        drawn: Those that it shall build.
-        flow: Name of the flow.
-        file: Name of the flow file that it may load.
-        new_flow: Makes the flows on which the code of the cell is tried.
-        variables: Variables of the notebook that hold the flow, for a cell that did not make it.
-        taken: Variables of the notebook that an import in the cell must not replace.
+        drawn: The entries that it should build.
+        flow: The flow's name.
+        file: The name of the flow file that it may load.
+        new_flow: Creates the scratch flows for replaying the cell.
+        variables: The notebook variables that hold the flow, if another cell created it.
+        taken: The notebook variables that an import in the cell must not shadow.
 
     Returns:
-        The source, and whether it loads ``file``, which must then hold the drawn flow.
+        The source, and whether it loads ``file``, to which the caller must then write the flow.
     """
     if source.lstrip().startswith(_MAGIC):
         return rewritten_functions(source, code, drawn, file=file, new_flow=new_flow)
@@ -72,7 +71,7 @@ def _edited(
     new_flow: NewFlow,
     taken: Container[str],
 ) -> str:
-    """Return the source with small edits that are proven.
+    """Return the source with small, verified edits.
 
     Raises:
         UnreadableError: There are none.
@@ -96,15 +95,7 @@ def _edited(
 def rewritten_functions(
     source: str, code: Sequence[Entry], drawn: Sequence[Entry], *, file: str, new_flow: NewFlow
 ) -> tuple[str, bool]:
-    """Return the cell with its functions as they were drawn, else with the file in its first line.
-
-    Args:
-        source: The cell, with its first line.
-        code: The entries that it builds.
-        drawn: Those that it shall build.
-        file: Name of the flow file that it may load.
-        new_flow: Makes the flow on which the functions are tried.
-    """
+    """Like `rewritten_cell`, for ``%%flow``: edit the functions, or name a file in line 1."""
     first, _, body = source.partition("\n")
     name, _, loaded = first.strip().removeprefix(_MAGIC).strip().partition(" ")
     if not loaded:
@@ -114,7 +105,7 @@ def rewritten_functions(
             if not differences(flow_of_cell(new_flow(name), functions), drawn):
                 return f"{first}\n{functions}", False
         except FlowError:
-            pass  # what was drawn is no function that the cell could hold
+            pass  # the change cannot be expressed as the cell's functions
     return f"{_MAGIC} {name} {file}\n{body}", True
 
 

@@ -1,4 +1,4 @@
-"""The source of a cell with its syntax tree: where things stand in it, and values as code."""
+"""A cell's source and syntax tree, with helpers to locate and edit parts of it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.model.python.syntax import parse_python
 
 @dataclass(frozen=True, slots=True)
 class Edit:
-    """A piece of the source that becomes another text."""
+    """A replacement for a span of the source."""
 
     start: int
     end: int
@@ -23,18 +23,17 @@ class Edit:
 
 
 class CellText:
-    """The source of a cell.
+    """The parsed source of a cell.
 
     Attributes:
         source: The text.
-        tree: Its statements; lines that only IPython understands stand there as ``pass``.
+        tree: Its syntax tree, in which IPython magics appear as ``pass``.
 
     Raises:
-        SyntaxError: It is no Python, whatever is done about magics.
+        SyntaxError: It is not valid Python, even without its magics.
     """
 
     def __init__(self, source: str) -> None:
-        """Read a source."""
         self.source = source
         self.tree = _parse(source)
         self._lines = source.split("\n")
@@ -58,7 +57,7 @@ class CellText:
         return None if before.strip() else before
 
     def below(self, index: int, lines: Iterable[str]) -> Edit:
-        """Return the edit that puts lines below the statement of a number; -1: above all."""
+        """Return the edit that inserts lines after the statement at an index; -1 is the top."""
         body, text = self.tree.body, "\n".join(lines)
         if index + 1 < len(body):
             following = body[index + 1]
@@ -73,7 +72,7 @@ class CellText:
         return Edit(end, end, f"\n{text}" if self.source[:end].strip() else text)
 
     def without(self, statement: ast.stmt) -> Edit | None:
-        """Return the edit that takes a statement away; None when its lines hold more."""
+        """Return the edit that deletes a statement, or None if it shares a line with others."""
         end = self.span(statement)[1]
         last = self._line_end(statement)
         if self.indent(statement) is None or self.source[end:last].strip():
@@ -106,7 +105,7 @@ def _parse(source: str) -> ast.Module:
 
 
 def _without_magic(line: str) -> str:
-    """Return a line of IPython as a line of Python that is as good for reading the others."""
+    """Replace an IPython magic with a Python line that lets the rest of the cell parse."""
     if magic := re.match(r"(\s*)([%!?]|.*\?$)", line):
         return f"{magic[1]}pass"
     if assigned := re.match(r"(\s*[\w, ]+=\s*)[%!]", line):

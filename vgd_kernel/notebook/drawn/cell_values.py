@@ -30,10 +30,9 @@ class ComputedError(Exception):
 
 
 class Values:
-    """Knows literals, ``timedelta``, expressions such as ``msg.payload > 80``, and nodes."""
+    """Evaluates literals, ``timedelta``, expressions such as ``msg.payload > 80``, and nodes."""
 
     def __init__(self, variables: Container[str], node_of: Callable[[ast.expr], Any]) -> None:
-        """Take the variables that the cell sets, and what evaluates code that gives a node."""
         self._variables, self._node_of = variables, node_of
 
     def of(self, code: ast.expr) -> Any:

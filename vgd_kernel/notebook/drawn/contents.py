@@ -1,4 +1,4 @@
-"""What the contents of a notebook say about its flows."""
+"""Parses the cells, saved flow outputs and canvas records from a notebook's JSON."""
 
 from __future__ import annotations
 

@@ -1,12 +1,11 @@
-"""`Drawn`: what the code of a notebook builds and what a person drew on it, as one flow.
+"""Merges the flow that a notebook's code builds with the changes made on its canvas.
 
-There are three documents: the flow that people see and run, the code's (`Drawn.code`, what the
-cells built so far), and the edits, by which the two differ. A change of the flow that comes from
-the canvas is an edit; any other one is the code's. `Drawn.settle` merges them again.
+There are three documents: the flow that is shown and run, the flow that the cells have built so far
+(`EditTracker.code`), and the edits between the two. A change that comes from the canvas is an edit,
+and any other change belongs to the code. `EditTracker.settle` merges them again.
 
-A node that was deleted on the canvas is deleted when the flow is shown, run or deployed, and
-between two cells. While a cell builds, the code finds it (``flow["one"]``), since the code knows
-nothing of the canvas.
+A node that was deleted on the canvas is removed when the flow is shown, run or deployed, and
+between cells. While a cell runs, its code can still find the node (``flow["one"]``).
 """
 
 from __future__ import annotations
@@ -48,25 +47,25 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
 
 _OLD = "\0"
-"""Stands before the ids of nodes that the code built once, and not yet in this kernel."""
+"""Prefixes the IDs of stored nodes that the code has not yet built in this kernel."""
 
 _LONGEST = 60
-"""Characters of a value in a sentence."""
+"""The maximum length of a value in a conflict message."""
 
 
 class Drawn:
-    """The edits of one flow.
+    """Tracks the canvas edits of one flow.
 
     Attributes:
-        flow: The flow, as drawn.
-        code: What the cells built.
-        edits: What was drawn, by the ids of the nodes.
-        conflicts: Fields that code and canvas changed both; ours is the canvas.
-        keeping: Where the edits are kept.
+        flow: The flow, with the edits applied.
+        code: The flow that the cells built.
+        edits: The canvas edits by node ID.
+        conflicts: The fields that both code and canvas changed. "Ours" is the canvas.
+        store: Persists the edits.
     """
 
     def __init__(self, flow: Flow, notebook: Notebook) -> None:
-        """Take what the flow is for what the code built, and read what was drawn on it before."""
+        """Treat the current flow as the code's version, and load its stored edits."""
         self.flow = flow
         self.code = FlowDocument.adopt(flow.by_id())
         self.edits: Edits = {}
@@ -81,11 +80,11 @@ class Drawn:
         self.take(self.keeping.read())
         flow.observe(self._changed)
 
-    # What is seen
+    # Merging
 
     @document_lock
     def settle(self) -> None:
-        """Make the flow what the code builds with the edits in it."""
+        """Update the flow to the code's version with the edits applied."""
         if self.keeping.error:
             self.keeping.retry()
         if self._stale:
@@ -100,7 +99,7 @@ class Drawn:
         self.keeping.flush()
 
     def refuse(self) -> None:
-        """Refuse to go on while it is not clear what the flow is.
+        """Raise an error if the flow has unresolved conflicts or unusable edits.
 
         Raises:
             FlowError: Code and canvas changed the same field, the edits cannot be read, or it
@@ -126,7 +125,7 @@ class Drawn:
         )
 
     def questions(self) -> list[str]:
-        """Return what is to be decided, a sentence each."""
+        """Return one message for each unresolved conflict."""
         return [self._question(conflict, 0) for conflict in self.conflicts]
 
     def waiting(self) -> list[str]:
@@ -140,10 +139,10 @@ class Drawn:
         edits = count(self.edits)
         return {"edits": edits} if edits else None
 
-    # What the code says
+    # Changes from the code
 
     def id_of(self, name: str) -> str:
-        """Return the id of what the code calls so, whatever its name is on the canvas."""
+        """Return the ID of the node with this name in the code, even if the canvas renamed it."""
         if name in self.code or name in self.flow:
             return name
         try:
@@ -161,7 +160,7 @@ class Drawn:
 
     @document_lock
     def say(self, id: str, fields: Mapping[str, Any]) -> None:
-        """Take down what the code sets, also where the canvas has the same value already."""
+        """Record fields that the code sets, even if the canvas already has the same values."""
         if self._own_change or self._by_hand or id not in self.code:
             return
         entry = self.code.entry(id)
@@ -172,19 +171,14 @@ class Drawn:
 
     @property
     def is_merging(self) -> bool:
-        """Whether a change of now is the merge's own."""
+        """Whether the change in progress comes from the merge itself."""
         return self._own_change
 
-    # What a person says
+    # User decisions
 
     @document_lock
     def decide(self, side: Literal["canvas", "code"], node: str = "") -> None:
-        """Answer what is open.
-
-        Args:
-            side: Whose value stays.
-            node: Id of the node; all when it is empty.
-        """
+        """Resolve the conflicts of one node ID, or of all nodes, in favor of a side."""
         for conflict in [c for c in self.conflicts if node in ("", c.id)]:
             edit = self.edits.get(conflict.id)
             code = self.code.entry(conflict.id)
@@ -196,7 +190,7 @@ class Drawn:
 
     @document_lock
     def drop(self) -> None:
-        """Forget the edits: the flow is what the code builds."""
+        """Discard the edits, which reverts the flow to the code's version."""
         self.edits, self._old, self._stale = {}, [], True
         self.keeping.forget()
         self.settle()
@@ -210,7 +204,7 @@ class Drawn:
 
     @document_lock
     def adopt(self) -> None:
-        """Take what was drawn for what the code builds from now on: it stands in the code."""
+        """Make the edited flow the code's version, after the edits were written to its source."""
         with self._changing_itself():
             self.code.replace(self.flow.entries())
         self.edits, self._old, self._stale = {}, [], True
@@ -219,7 +213,7 @@ class Drawn:
 
     @contextmanager
     def by_hand(self) -> Iterator[None]:
-        """Count changes of the flow as drawn, though they come from Python."""
+        """Record changes made from Python as canvas edits."""
         self._by_hand = True
         try:
             yield
@@ -227,15 +221,15 @@ class Drawn:
             self._by_hand = False
 
     def answered(self, open: Sequence[Mapping[str, Any]]) -> None:
-        """Take in which conflicts are left on the canvas; the others were decided there.
+        """Accept the conflicts that remain on the canvas. The others were resolved there.
 
-        The canvas writes the value that was chosen into the node before it tells.
+        The canvas writes the chosen value into the node before it reports this.
         """
         left = {(conflict.get("id"), conflict.get("field")) for conflict in open}
         known = {(conflict.id, conflict.field) for conflict in self.conflicts}
         decided = [c for c in self.conflicts if (c.id, c.field) not in left]
         self.conflicts = [c for c in self.conflicts if (c.id, c.field) in left]
-        for each in open:  # one that was decided stands open again: that was undone
+        for each in open:  # a resolved conflict is open again after an undo
             id, field = str(each["id"]), str(each["field"])
             edit = self.edits.get(id)
             if (id, field) not in known and edit is not None and edit.code is not None and field:
@@ -245,7 +239,7 @@ class Drawn:
         for conflict in decided:
             self._redraw(conflict.id, {conflict.field} if conflict.field else ())
 
-    # What is written
+    # Storage
 
     def sheet(self) -> Sheet:
         """Return the edits in the form in which they are stored."""
@@ -306,7 +300,7 @@ class Drawn:
 
     @document_lock
     def take(self, sheet: Sheet) -> None:
-        """Begin with stored edits."""
+        """Replace the edits with stored ones."""
         ids = {mark.id: _OLD + mark.id for mark in sheet.marks}
         self._old = [mark._replace(id=ids[mark.id]) for mark in sheet.marks]
         self.edits = moved(sheet.edits, ids, {})
@@ -314,14 +308,14 @@ class Drawn:
 
     @document_lock
     def rejoin(self, sheet: Sheet) -> None:
-        """Add stored edits that come late; what was drawn in the meantime wins."""
+        """Merge stored edits that were loaded late. Edits made in the meantime win."""
         ours = self.sheet()
         ids = follow(ours.marks, sheet.marks)
         marks = [*sheet.marks, *(mark for mark in ours.marks if mark.id not in ids)]
         self.take(Sheet(ours.flow, marks, sheet.edits | moved(ours.edits, ids, {})))
 
     def _find_nodes(self) -> None:
-        """Give edits the ids that their nodes have in this run, as far as the code is."""
+        """Map stored edits to the current IDs of the nodes that the code has built so far."""
         fresh = [mark for mark in self.marks() if mark.id not in self._seen]
         self._seen.update(mark.id for mark in fresh)
         if not (self._old and self.edits and fresh):
@@ -349,7 +343,7 @@ class Drawn:
         }
 
     def marks(self) -> list[Mark]:
-        """Return what the nodes that the code built are known by."""
+        """Return the fingerprints of the nodes that the code built."""
         marks = {}
         for entry in self.code:
             before = self._marks.get(entry["id"])
@@ -417,7 +411,7 @@ class Drawn:
         self.keeping.soon()
 
     def shown(self) -> None:
-        """Serve the canvas that was made for the flow."""
+        """Connect to the flow's newly created canvas."""
         canvas = self.flow._canvas
         assert canvas is not None, "it was made just now"
         canvas.widget.sync.answered = self.answered
@@ -425,7 +419,7 @@ class Drawn:
         self.keeping.tell(again=True)
 
     def show_conflicts(self) -> None:
-        """Let the canvas ask what code and canvas disagree on."""
+        """Show the conflicts on the canvas."""
         if self.flow._canvas is not None:
             sync = self.flow._canvas.widget.sync
             sync.show_conflicts([conflict.to_json() for conflict in self.conflicts])

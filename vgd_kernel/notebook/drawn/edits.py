@@ -1,9 +1,8 @@
-"""The edits of a canvas: what a person changed of each node that the code builds.
+"""Per-node canvas edits, and their three-way merge with the flow that the code builds.
 
-An `Edit` holds only the fields that were changed, each as the code had built it and as it was
-drawn. So the flow that the code builds now, the one that the edits were made on and the one that
-was drawn can be merged like three revisions of a file (`vgd_kernel.model.revisions.three_way`):
-ours is the canvas, theirs the code.
+An `Edit` holds only the changed fields, both as the code built them and as they are on the canvas.
+That gives the three revisions for `vgd_kernel.model.revisions.three_way`: the base, the canvas
+(ours) and the current code (theirs).
 """
 
 from __future__ import annotations
@@ -25,15 +24,14 @@ _REFERENCES = frozenset({"wires", "links", "scope", "nodes"})
 
 @dataclass(frozen=True, slots=True)
 class Edit:
-    """What was changed of one node.
+    """The canvas changes to one node.
 
     Attributes:
-        code: The changed fields as the code had built them, all of a node that was deleted; None
-            when the code builds no such node. A field that was not there is absent.
-        canvas: The same fields as they were drawn, all of a node that was added; None when the
-            node was deleted.
-        passed: What the code had built of the node before, cell by cell (`identity.state_of`). On
-            its way through the same cells it comes by there again, and that is no change.
+        code: The changed fields as the code built them, or all fields of a deleted node. None if
+            the code builds no such node. Fields that did not exist are absent.
+        canvas: The same fields on the canvas, or all fields of an added node. None if deleted.
+        passed: The node's intermediate states in earlier cells (`identity.state_of`). A rerun
+            passes through them again, which does not count as a change.
     """
 
     code: Entry | None
@@ -53,14 +51,14 @@ def redrawn(
     fields: Iterable[str],
     undecided: Collection[str] = (),
 ) -> Edit | None:
-    """Return the edit of a node after a change on the canvas; None when it is as the code has it.
+    """Return a node's edit after a canvas change, or None if the node matches the code.
 
     Args:
-        before: The edit until now.
+        before: The previous edit.
         code: The node as the code builds it now.
-        canvas: The node as it is drawn now.
-        fields: What was changed; the others stay as they were edited.
-        undecided: Fields that code and canvas changed both; they stay so.
+        canvas: The node as it is on the canvas now.
+        fields: The changed fields. Other fields keep their edits.
+        undecided: The conflicting fields, which stay in conflict.
     """
     if code is None:
         return None if canvas is None else Edit(None, dict(canvas))
@@ -111,7 +109,7 @@ def merged(code: Mapping[str, Entry], edits: Mapping[str, Edit]) -> Merged:
 
 
 def stands_in(edit: Edit, code: Mapping[str, Any]) -> bool:
-    """Tell whether the code builds a node as it was drawn, and no later cell may change that."""
+    """Return whether the code already includes an edit, and no later cell can undo that."""
     if edit.code is None or edit.canvas is None or edit.passed:
         return False
     fields = edit.code.keys() | edit.canvas.keys()
@@ -121,9 +119,9 @@ def stands_in(edit: Edit, code: Mapping[str, Any]) -> bool:
 
 
 def built(code: Mapping[str, Any], change: Change) -> Entry:
-    """Return an entry as the code builds it after the code changed the flow that is drawn.
+    """Return the code's version of an entry after the code changed the merged flow.
 
-    Wires of that flow are partly drawn; only what the code changed of them is the code's.
+    That flow includes wires from the canvas, so only the wires that changed count as the code's.
     """
     fields = {*change.before, *change.after}
     entry = {key: value for key, value in code.items() if key not in fields}
@@ -136,7 +134,7 @@ def built(code: Mapping[str, Any], change: Change) -> Entry:
 
 
 def moved(edits: Edits, ids: Mapping[str, str], configs: Mapping[str, str]) -> Edits:
-    """Return edits whose nodes have other ids."""
+    """Return edits with their node IDs remapped."""
 
     def side(entry: Entry | None) -> Entry | None:
         return None if entry is None else renamed(entry, ids, configs)
@@ -148,7 +146,7 @@ def moved(edits: Edits, ids: Mapping[str, str], configs: Mapping[str, str]) -> E
 
 
 def rebased(edit: Edit, field: str, code: Mapping[str, Any]) -> Edit | None:
-    """Return an edit as if it had been made on what the code says now."""
+    """Return an edit rebased on the code's current value of a field."""
     if edit.canvas is None:
         return Edit(dict(code), None)
     base = {key: value for key, value in (edit.code or {}).items() if key != field}
@@ -156,7 +154,7 @@ def rebased(edit: Edit, field: str, code: Mapping[str, Any]) -> Edit | None:
 
 
 def without(edit: Edit, field: str, _code: Mapping[str, Any]) -> Edit | None:
-    """Return an edit that leaves a field as the code says."""
+    """Return an edit without its change to a field."""
     if edit.canvas is None:
         return None
     code, canvas = ({k: v for k, v in (side or {}).items() if k != field}
@@ -165,7 +163,7 @@ def without(edit: Edit, field: str, _code: Mapping[str, Any]) -> Edit | None:
 
 
 def discreet(edit: Edit, type: str, registry: Registry) -> Edit | None:
-    """Return an edit without secrets, for a file; None when nothing else was edited."""
+    """Return an edit without secrets, for storage, or None if nothing else was edited."""
 
     def side(entry: Entry | None) -> Entry | None:
         return None if entry is None else without_secrets(entry, registry, type=type)
@@ -175,7 +173,7 @@ def discreet(edit: Edit, type: str, registry: Registry) -> Edit | None:
 
 
 def recalled(edit: Edit, code: Mapping[str, Any], registry: Registry) -> Edit:
-    """Return an edit from a file with the secrets that the code gives its node again."""
+    """Return a stored edit with the secrets restored from the code's version of its node."""
     plain = without_secrets(code, registry)
     secret = {key for key, value in code.items() if not same(plain.get(key, MISSING), value)}
     if edit.code is None or not secret:

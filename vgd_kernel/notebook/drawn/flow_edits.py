@@ -1,4 +1,4 @@
-"""What was drawn on a canvas, for Python (``flow.edits``) and for the canvas itself."""
+"""The API for a flow's canvas changes: ``flow.edits`` and the canvas's request handlers."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 
 
 class FlowEdits:
-    """What was drawn on the canvas of a flow since the code built it.
+    """The canvas changes made to a flow since the code built it.
 
-    Its length is the number of edited nodes; shown, it tells the differences line by line.
+    Its length is the number of edited nodes. Displaying it lists the differences.
     """
 
     def __init__(self, drawn: Drawn | None) -> None:
-        """Look at the edits of a flow; None where none are kept, outside of notebooks."""
+        """Wrap a flow's edit tracker, which is None outside notebooks."""
         self._drawn = drawn
 
     def __len__(self) -> int:
@@ -51,7 +51,7 @@ class FlowEdits:
         return "\n".join(lines)
 
     def drop(self) -> None:
-        """Forget the edits: the flow is what the code builds."""
+        """Discard the canvas changes, which reverts the flow to what the code builds."""
         if self._drawn is not None:
             self._drawn.drop()
 
@@ -70,14 +70,14 @@ class FlowEdits:
             self._drawn.use(source)
 
     def decide(self, side: Literal["canvas", "code"], node: str = "") -> None:
-        """Say which value stays where code and canvas changed the same field.
+        """Resolve conflicts in which the code and the canvas changed the same field.
 
         Args:
-            side: ``canvas`` or ``code``.
-            node: Id or name of one node; all when absent.
+            side: The side whose value wins: ``canvas`` or ``code``.
+            node: The ID or name of one node. Defaults to all nodes.
 
         Raises:
-            ValueError: The side is neither.
+            ValueError: The side is invalid.
         """
         if side not in ("canvas", "code"):
             raise ValueError(f'Invalid side {side!r}; expected "canvas" or "code".')
@@ -90,7 +90,7 @@ class FlowEdits:
 
 
 def edit_questions(flow: Flow) -> dict[str, Ask]:
-    """Return what a canvas may ask about the edits of its flow."""
+    """Return the request handlers for a flow's canvas changes."""
 
     def drawn() -> Drawn:
         flow.take_edits()
@@ -125,12 +125,12 @@ def edit_questions(flow: Flow) -> dict[str, Ask]:
 
 
 def rewrite(drawn: Drawn) -> dict[str, str]:
-    """Return the source of the cell that builds a flow, before and after the edits are in it.
+    """Return the source of a flow's cell, before and after the edits are written into it.
 
-    Where code cannot say them simply, the cell loads a file, which is written here: ``file``.
+    If they cannot be expressed in simple code, the cell loads ``file``, which is written here.
 
     Raises:
-        FlowError: It is not clear what the flow is, or no cell built it.
+        FlowError: There are unresolved conflicts, or no cell built the flow.
     """
     from vgd_kernel.notebook.drawn.cell_source import rewritten_cell
 

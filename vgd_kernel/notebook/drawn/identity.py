@@ -1,11 +1,10 @@
-"""Which node of the code is which, from one run of a notebook to the next.
+"""Matches the nodes that a notebook's code builds from one run to the next.
 
-An id is made from a node's name or type, with ``-2``, ``-3`` where it is taken: it changes when
-the node is renamed, or when another one is put before it. So a node is known by what the code says
-of it, in this order: the same settings and name in the same order; the same settings and name
-elsewhere; the same name or chosen id, set otherwise; the same settings under another name; the same
-type at the same place. Nodes without a name that are set alike cannot be told apart: the first one
-counts as the first one.
+IDs derive from names or types, with ``-2``, ``-3`` for duplicates, so they change when a node is
+renamed or another is inserted before it. Nodes are therefore matched in this order: same settings
+and name in the same order; same settings and name elsewhere; same name or explicit ID; same
+settings under another name; same type in the same position. Unnamed nodes with equal settings are
+indistinguishable, and are matched in order.
 """
 
 from __future__ import annotations
@@ -22,11 +21,11 @@ from vgd_kernel.model.flow import Entry
 _PLACES = ("id", "type", "name", "x", "y", "w", "h", "z")
 _REFERENCES = ("wires", "links", "scope", "nodes", "tools")
 _MOST_PAIRS = 4_000_000
-"""Largest product of two lengths that are aligned; longer flows go without the order."""
+"""The largest product of two flow lengths that is aligned. Longer flows skip that step."""
 
 
 class Mark(NamedTuple):
-    """What a node of the code is known by.
+    """The fingerprint of a node that the code built.
 
     Attributes:
         id: Its id in that run.
@@ -42,7 +41,7 @@ class Mark(NamedTuple):
 
 
 def mark_of(entry: Mapping[str, Any]) -> Mark:
-    """Return what an entry is known by."""
+    """Return the fingerprint of an entry."""
     own = {k: v for k, v in entry.items() if k not in _PLACES and k not in _REFERENCES}
     text = json.dumps(own, sort_keys=True, default=repr)
     digest = hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:8]
@@ -51,13 +50,13 @@ def mark_of(entry: Mapping[str, Any]) -> Mark:
 
 
 def state_of(node: Mapping[str, Any] | Mark) -> str:
-    """Return what tells two states of one node apart: its settings and its name."""
+    """Return a key for a node's state: its settings and its name."""
     mark = node if isinstance(node, Mark) else mark_of(node)
     return f"{mark.settings} {mark.name}".rstrip()
 
 
 def follow(old: Sequence[Mark], new: Sequence[Mark]) -> dict[str, str]:
-    """Return by its old id the new id of each node that is there again."""
+    """Map old IDs to new IDs, for the nodes that still exist."""
     if old == new:
         return {mark.id: mark.id for mark in old}
     ids: dict[str, str] = {}
@@ -78,12 +77,12 @@ def follow(old: Sequence[Mark], new: Sequence[Mark]) -> dict[str, str]:
 
 
 def _is_numbered(mark: Mark) -> bool:
-    """Tell whether an id is made of the type alone: it says nothing but the order."""
+    """Return whether an ID derives only from the type, and so only reflects the order."""
     return re.fullmatch(rf"{re.escape(mark.type)}(-\d+)?", mark.id) is not None
 
 
 def _aligned(old: Sequence[Mark], new: Sequence[Mark]) -> list[tuple[Mark, Mark]]:
-    """Pair what is set and named alike, in the order that both flows have."""
+    """Pair the nodes with equal settings and names that are in the same order in both flows."""
     one, other = [mark[1:] for mark in old], [mark[1:] for mark in new]
     start, least = 0, min(len(old), len(new))
     while start < least and one[start] == other[start]:
@@ -105,7 +104,7 @@ def _aligned(old: Sequence[Mark], new: Sequence[Mark]) -> list[tuple[Mark, Mark]
 def _alike(
     old: Sequence[Mark], new: Sequence[Mark], key: Callable[[Mark], Hashable]
 ) -> list[tuple[Mark, Mark]]:
-    """Pair what has the same key, the first with the first."""
+    """Pair the nodes that have the same key, in order."""
     places: dict[Hashable, list[Mark]] = {}
     for mark in reversed(new):
         places.setdefault(key(mark), []).append(mark)
@@ -115,7 +114,7 @@ def _alike(
 def _in_gaps(
     old: Sequence[Mark], new: Sequence[Mark], ids: Mapping[str, str]
 ) -> list[tuple[Mark, Mark]]:
-    """Pair nodes of one type that stand between the same neighbours."""
+    """Pair the nodes of the same type that are between the same neighbors."""
     places = {mark.id: place for place, mark in enumerate(new)}
     taken, pairs, begin = set(ids.values()), list[tuple[Mark, Mark]](), 0
     for mark in old:

@@ -56,10 +56,10 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 _QUIET_S, _LATEST_S = 0.3, 2.0
-"""Changes are stored when the user pauses, and at least this often while they draw."""
+"""Changes are stored when the user pauses, and at least this often while they edit."""
 
 _OUTPUT_QUIET_S, _OUTPUT_LATEST_S = 1.0, 30.0
-"""The notebook's output is drawn anew more rarely: it is as large as the flow."""
+"""The notebook's output is refreshed less often, because it is as large as the flow."""
 
 _shown: WeakSet[Drawn] = WeakSet()
 """The flows of this kernel whose edits are stored."""
@@ -79,7 +79,6 @@ class Keeping:
     """
 
     def __init__(self, drawn: Drawn, notebook: Notebook) -> None:
-        """Prepare to store the edits of a flow in a notebook; `read` loads them."""
         self._drawn = drawn
         self._notebook = notebook
         self._cell = cell = drawn.flow._cell or running_cell()
@@ -221,7 +220,7 @@ class Keeping:
         return bool(self.record.revision or is_exposed)
 
     def retry(self) -> None:
-        """Load edits that could not be read, if somebody has fixed or removed their file."""
+        """Reload unreadable edits, in case their file has been fixed or removed."""
         _, ownership = self._look_up(self._claimant())
         self.error, self.question = ownership.error, ownership.question
         self.choices, self._is_unidentified = ownership.choices, ownership.is_unidentified
@@ -292,9 +291,9 @@ class Keeping:
     # Storing
 
     def flow_file(self, source: str) -> Path:
-        """Return where a flow file may be written that a cell with this source shall load.
+        """Return a safe path for the flow file that a cell with this source will load.
 
-        It is the one that only this notebook loads already, or one whose name is free.
+        This is the file that only this notebook already loads, or else an unused name.
         """
         notebook = self._notebook.current()
 
@@ -319,12 +318,12 @@ class Keeping:
         _shown.discard(self._drawn)
 
     def soon(self) -> None:
-        """Store the edits soon: something was drawn."""
+        """Schedule a save after a canvas change."""
         self._changed = True
         self._writing.set()
 
     def flush(self) -> None:
-        """Store what is pending, now, and update the canvas."""
+        """Store pending changes immediately, and update the canvas."""
         with document_lock, self._lock:
             if self._changed and self._replaced:
                 self._changed = False
@@ -332,7 +331,7 @@ class Keeping:
                     "This canvas is from an earlier run of the cell, so changes made here are not "
                     "saved. Edit the canvas from the latest run."
                 )
-            elif self._changed and self.problem:  # storing would answer it unasked
+            elif self._changed and self.problem:  # storing would decide for the user
                 self._notice(f"Your changes have not been saved yet. {self.error or self.question}")
             elif self._changed:
                 self._changed = False
@@ -438,7 +437,7 @@ def _flush_all() -> None:
 
 
 def _watch_cells() -> None:
-    """Ask IPython to call after each cell, and Python at the end of the kernel; once."""
+    """Register the IPython ``post_run_cell`` hook and the exit hook, once."""
     shell = notebook_shell()
     if shell is None or _settle_all in shell.events.callbacks["post_run_cell"]:
         return

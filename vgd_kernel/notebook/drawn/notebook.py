@@ -1,4 +1,4 @@
-"""Which notebook this kernel executes, and which of its cells.
+"""Identifies the notebook and the cell that this kernel is executing.
 
 Jupyter's protocol does not say. JupyterLab's extension and `vgd_kernel.papermill_engine` therefore
 add an *origin* to the metadata of each execute request, under ``vgd``:
@@ -37,26 +37,27 @@ _EXECUTORS = r"^(jupyter-)?(nbconvert|papermill|execute|voila)\b"
 """Commands that execute a notebook that they are given."""
 
 _MOST_FOLDERS = 200
-"""Folders that are searched for a notebook that nobody named."""
+"""The most folders that are searched for a notebook whose path is unknown."""
 
 _running: dict[str, Cell] = {}
 """The latest cell, by the id of its execution."""
 
 _inodes: dict[Path, int] = {}
-"""Of the files that named this kernel's notebook, by which it is found after a rename."""
+"""The inode of each known notebook path, for finding the file after a rename."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """A cell that is executed.
+    """One execution of a cell.
 
     Attributes:
-        id: Its id; empty under nbconvert and papermill, which do not tell it.
-        source: Its source.
-        execution: Id of this execution; another one when the cell runs again.
-        repetition: How often this kernel executed the same source before; counted without an id.
-        origin: What the front end said about the notebook; empty when it said nothing.
-        is_unattended: Whether the front end cannot ask a person, like papermill and nbconvert.
+        id: The cell ID. Empty under nbconvert and papermill, which do not send it.
+        source: The cell's source.
+        execution: The ID of this execution, which changes when the cell runs again.
+        repetition: How often this kernel has run the same source before. Counted only without an
+            ID.
+        origin: The notebook information that the front end sent, if any.
+        is_unattended: Whether the front end cannot prompt for input, like papermill and nbconvert.
     """
 
     id: str
@@ -80,7 +81,7 @@ class Cell:
 
 @dataclass(frozen=True, slots=True)
 class Notebook:
-    """Where a notebook is.
+    """The location of a notebook.
 
     Attributes:
         folder: Its folder.
@@ -270,10 +271,7 @@ def _notebooks_below(folder: Path) -> list[Path]:
 
 @cache
 def launched_notebooks() -> tuple[Path, ...]:
-    """Return the notebooks that nbconvert, papermill or Voila was called with.
-
-    They tell the kernel nothing, but they are its parent.
-    """
+    """Return the notebooks on the command line of a parent nbconvert, papermill or Voila."""
     words, folder = _parent_command()
     if not any(re.search(_EXECUTORS, Path(word).name) for word in words[:3]):
         return ()  # `jupyter lab a.ipynb` starts the kernels of all notebooks

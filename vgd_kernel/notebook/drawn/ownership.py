@@ -1,4 +1,4 @@
-"""Which canvas changes belong to a flow.
+"""Determines which stored canvas changes belong to a flow.
 
 They come from the flow's own notebook, never from a similar one. In order:
 
@@ -32,7 +32,7 @@ SAVED_OUTPUT = "saved output"
 """Name of the choice that takes the flow from the cell's saved output."""
 
 _APPLICABLE = 0.5
-"""Share of common nodes from which a file without an owner is worth a question."""
+"""The share of common nodes at which the user is asked about an orphaned file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -314,7 +314,7 @@ def _by_output(
 
 
 def _asked_again(empty: Record, saved: SavedFlow, files: Sequence[CanvasFile]) -> Ownership:
-    """Return the question of a notebook that was saved before anybody answered it."""
+    """Return the open question that was saved with a notebook."""
     choices = {file.name: file.sheet for file in files if file.sheet.edits}
     with suppress(KeyError, TypeError, ValueError, AttributeError):  # the question still stands
         stored = saved.unclear["choices"].items()
@@ -325,7 +325,7 @@ def _asked_again(empty: Record, saved: SavedFlow, files: Sequence[CanvasFile]) -
 
 
 def _is_exact(choices: Mapping[str, Sheet], saved: SavedFlow, flow: Claimant) -> bool:
-    """Tell whether all differences between output and code can be put down to the canvas."""
+    """Return whether canvas changes explain all differences between output and code."""
     sheet = choices.get(SAVED_OUTPUT)
     if sheet is None or count(sheet.edits) != saved.edits:
         return False

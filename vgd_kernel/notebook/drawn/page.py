@@ -14,7 +14,7 @@ from vgd_kernel.notebook.comms import create_comm
 from vgd_kernel.notebook.drawn.record import Record
 
 COMM_ID = "vgd.changes"
-"""A comm that is never opened: every page hears it, also one that was loaded later."""
+"""A comm that is never opened, so every page receives it, even one that loaded later."""
 
 _sent: dict[tuple[str, str], Record] = {}
 """The latest record that was sent, by page and key."""

@@ -1,4 +1,4 @@
-"""The canvas changes of one flow, in the form in which a notebook stores them."""
+"""The storage format of a flow's canvas changes in a notebook."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ class Sheet:
     """The edits of a flow, and the nodes that they were made on.
 
     Attributes:
-        flow: Name of the flow.
-        marks: What the nodes of the code were known by, in their order.
-        edits: The edits, by the ids that the marks have.
+        flow: The flow's name.
+        marks: The fingerprints of the code's nodes, in order.
+        edits: The edits, keyed by the IDs in the fingerprints.
     """
 
     flow: str
@@ -60,7 +60,7 @@ class Sheet:
 
 @dataclass(frozen=True, slots=True)
 class Anchor:
-    """Where in its notebook a flow is created.
+    """The cell that creates a flow.
 
     Attributes:
         cell: Id of the cell; empty when it is unknown.
