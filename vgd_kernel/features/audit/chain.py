@@ -1,7 +1,7 @@
-"""Entries that name the hash of the one before, so that none can be changed or left out unseen.
+"""The audit log's hash chain, which reveals modified or missing entries.
 
-The hash is SHA-256 of the entry's JSON, keys in order, without the hash itself. What the chain
-cannot show is that its end was cut off: who wants to know that keeps the last hash elsewhere.
+The hash is the SHA-256 of the entry's JSON, with sorted keys and without the hash itself. To detect
+truncation of the log, store the last hash elsewhere.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ Entry = Mapping[str, Any]
 
 
 def link(fields: Mapping[str, Any], last: Entry | None) -> dict[str, Any]:
-    """Return an entry that follows another one; None: the first.
+    """Return a new entry chained to ``last``, which is None for the first entry.
 
     >>> first = link({"who": "ada"}, None)
     >>> second = link({"who": "ben"}, first)
@@ -30,9 +30,9 @@ def link(fields: Mapping[str, Any], last: Entry | None) -> dict[str, Any]:
 
 
 def first_break(entries: Iterable[Entry]) -> int | None:
-    """Return the number of the first entry that was changed, or whose neighbour is missing.
+    """Return the number of the first entry that was modified or whose predecessor is missing.
 
-    None when all is as it was written. The entries may begin anywhere.
+    Return None if the chain is intact. The entries may start anywhere in the log.
     """
     last: Entry | None = None
     for entry in entries:

@@ -1,4 +1,4 @@
-"""Entries as answers to "who changed what, and when". Pure."""
+"""Filters audit log entries and formats them as changes. No I/O."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from vgd_kernel.features.audit.periods import bounds
 from vgd_kernel.features.audit.subjects import subject_of
 
 FILTERS = ("since", "until", "during", "who", "thing", "space")
-"""What can be asked for, in a query and on the command line."""
+"""The filter names, in URL queries and on the command line."""
 
 MOST = 10_000
-"""Changes in one answer: the newest."""
+"""The maximum number of changes in a response; the newest are returned."""
 
 Change = dict[str, Any]
 """``seq``, ``time``, ``who``, ``address``, ``space``, ``what`` and ``result`` of an entry, with
@@ -26,7 +26,7 @@ Change = dict[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """Which changes are meant; what is empty means all. Letter case does not matter.
+    """A case-insensitive filter for changes. An empty field matches everything.
 
     Attributes:
         begin: Seconds since the epoch.
@@ -44,16 +44,11 @@ class Question:
 
     @classmethod
     def of(cls, filters: Mapping[str, str], now_s: float) -> Question:
-        """Return the question that some of the `FILTERS` ask, with times in words.
-
-        Raises:
-            FlowError: The words mean no time.
-        """
+        """Build a query from `FILTERS`; raise `FlowError` if a time phrase is invalid."""
         since, until, during, *others = (filters.get(name, "") for name in FILTERS)
         return cls(*bounds(now_s, since=since, until=until, during=during), *others)
 
     def matches(self, change: Change) -> bool:
-        """Tell whether a change is meant."""
         thing = f"{change['kind']} {change['name']}" if change["kind"] else change["action"]
         return (
             self.begin <= change["time"] < self.end
@@ -64,7 +59,7 @@ class Question:
 
 
 def answer(entries: Iterable[Entry], question: Question, *, most: int = MOST) -> dict[str, Any]:
-    """Go through a whole log once.
+    """Filter and verify a log in a single pass.
 
     Returns:
         ``changes``, oldest first; ``more``, the number of older ones that were left out; and
@@ -84,12 +79,12 @@ def answer(entries: Iterable[Entry], question: Question, *, most: int = MOST) ->
 
     walk = looked_at()
     broken = first_break(walk)
-    deque(walk, maxlen=0)  # what follows a break is shown all the same
+    deque(walk, maxlen=0)  # entries after a break are still returned
     return {"changes": list(changes), "more": count - len(changes), "broken": broken}
 
 
 def _change_of(entry: Entry, names: dict[tuple[str, str, str], str]) -> Change:
-    """Return an entry for people; one that has only an id gets the name that an earlier one had."""
+    """Convert an entry to a change, resolving an ID to the name in an earlier entry."""
     subject = subject_of(str(entry["what"]))
     noted: Mapping[str, Any] = entry.get("change") or {}
     kind = noted.get("kind", subject.kind)

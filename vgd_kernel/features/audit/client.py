@@ -1,4 +1,4 @@
-"""The calls of a `Client` about the audit log."""
+"""`Client` methods for the audit log."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""What a change made of a thing: the fields that differ, before and after, without secrets. Pure.
+"""Computes the fields that a request changed, with secrets redacted. No I/O.
 
-An audit log is kept for years and read by people who may not see secrets. So a value is hidden
-when in doubt: if it is a stored secret, if its field is called like one, or if it mentions one.
+An audit log is retained for years and read by people who may not see secrets. A value is therefore
+hidden if it is a stored secret, if its field is named like one, or if it mentions one.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ HIDDEN = "[hidden]"
 HIDDEN_AND_NEW = "[hidden, new value]"
 
 NODES = "nodes"
-"""Fact whose value is the entries of a flow; they are compared node by node."""
+"""The field that holds a flow's entries, which are compared node by node."""
 
 MOST_CHARACTERS = 100
 MOST_BYTES = 3000
-"""Of all fields of one change as JSON; it travels to the hub's service in a header."""
+"""The limit for one change as JSON, which is sent to the hub's service in a header."""
 
 _SECRETIVE = re.compile(
     r"passw|passphrase|pwd|secret|token|(api|access|private).?key|credential|authoriz|bearer|"
@@ -33,7 +33,7 @@ _URL = re.compile(r"(://)(?:[^/\s]*@)?([^/\s?\"']*)([^\s\"']*)")
 _LAYOUT = frozenset({"x", "y", "w", "h"})
 
 Facts = Mapping[str, Any]
-"""What there is to say of a thing at one moment, by field."""
+"""The fields of a resource at one moment."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ def difference(
 
 
 def _flat(facts: Facts, other: Facts | None) -> dict[tuple[str, ...], tuple[str, Any]]:
-    """Return each field's name for people and its value, by a key that both moments share."""
+    """Return each field's display name and value, under a key that both versions share."""
     flat: dict[tuple[str, ...], tuple[str, Any]] = {}
     for name, value in facts.items():
         if name == NODES and other is not None:
@@ -121,14 +121,14 @@ def _shown(name: str, value: Any, secrets: Collection[str]) -> Any:
 
 def _without(secrets: Collection[str], text: str) -> str:
     for secret in sorted(filter(None, secrets), key=len, reverse=True):
-        if text == secret or len(secret) > 3:  # shorter ones stand in too much else
+        if text == secret or len(secret) > 3:  # shorter ones would match too often
             for form in (secret, json.dumps(secret, ensure_ascii=False)[1:-1]):
                 text = text.replace(form, HIDDEN)
     return text
 
 
 def _cut(was: Any, now: Any) -> tuple[Any, Any]:
-    """Shorten long texts to the place where they begin to differ."""
+    """Truncate long strings around their first difference."""
     are_texts = isinstance(was, str) and isinstance(now, str)
     is_long = are_texts and max(len(was), len(now)) > MOST_CHARACTERS
     start = max(0, len(os.path.commonprefix([was, now])) - 30) if is_long else 0  # noqa: RUF071 - of texts

@@ -1,8 +1,8 @@
-"""Audit log entries for requests, with what each makes of the thing that it changes.
+"""Server hooks that write an audit log entry for each modifying request.
 
-The thing is read before the handler's method runs and after it, and the answer waits for that. So
-a space can tell the hub's service in a header of the answer; the service's log is the one that
-nobody in the space can write.
+The resource is read before and after the handler runs, and the response waits for that. A space can
+therefore report the change in a response header to the hub's service, whose log the space's users
+cannot write.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ def _watches() -> dict[str, type]:
 
 
 async def _watch(handler: Any, method: Callable[[], Awaitable[Any]]) -> Any:
-    """Run a handler's method, and leave in the handler's ``change`` what it has changed."""
+    """Run a handler method, and store what it changed in ``handler.change``."""
     subject = subject_of(f"{handler.request.method} {handler.request.path}")
     kind = handler.settings["vgd_watches"].get(subject.kind)
     if kind is None or subject.action in _UNCHANGING:
@@ -80,19 +80,19 @@ def _note_request(handler: Any, permission: str) -> None:
 
 
 def note(handler: Any, permission: str, what: str, status: int) -> None:
-    """Write who asked for a change and what came of it.
+    """Write an entry for a request and its outcome.
 
     Args:
-        handler: The request (``jupyter_server.base.handlers.JupyterHandler``).
-        permission: That it needs.
-        what: Method and path.
-        status: HTTP status of the answer.
+        handler: The request's ``JupyterHandler``.
+        permission: The permission that the request requires.
+        what: The method and path.
+        status: The HTTP status of the response.
     """
     try:
         person = person_of(handler) if handler.current_user else None
         log = handler.settings["vgd_audit"]()
     except PlatformError:
-        return  # without settings nothing is changed, and the answer has said so
+        return  # without settings, the request failed and changed nothing
     log.note(
         what,
         status,
@@ -105,14 +105,14 @@ def note(handler: Any, permission: str, what: str, status: int) -> None:
 
 
 def note_change(handler: Any, change: dict[str, Any]) -> None:
-    """Say what a request has changed, before it is answered; see `AuditLog.note`."""
+    """Record what a request changed, before responding; see `AuditLog.note`."""
     handler.change = change
     if person_of(handler).space:
         handler.set_header(CHANGE, json.dumps(change))
 
 
 def change_in(header: str) -> dict[str, Any] | None:
-    """Return what a space says that it has changed; its owner could have it say anything."""
+    """Parse the change that a space reports. The header is untrusted input."""
     try:
         change = json.loads(header)
     except (ValueError, RecursionError):
@@ -124,19 +124,18 @@ def change_in(header: str) -> dict[str, Any] | None:
 
 
 class Watch:
-    """Describes what one request changes, for a kind whose request says what holds afterwards.
+    """Describes the change made by a request whose body is the resource's new state.
 
-    A module of routes lists its kinds of `Subject` in ``WATCHES``, each with this class, or with a
-    subclass of `StoredWatch`.
+    A routes module maps each kind of `Subject` in ``WATCHES`` to this class or to a subclass of
+    `StoredWatch`.
 
     Attributes:
-        handler: The request.
-        key: The name or id of the thing; empty while it has none.
-        before: Its fields before the request; None if it was not there.
+        handler: The request handler.
+        key: The name or ID of the resource; empty until it has one.
+        before: The resource's fields before the request; None if it did not exist.
     """
 
     def __init__(self, handler: Any, subject: Subject) -> None:
-        """Watch a request that has not been handled yet."""
         self.handler, self.subject, self.key = handler, subject, subject.key
         self.before: Facts | None = None
         self._is_known = True
@@ -147,7 +146,7 @@ class Watch:
         return _object(self.handler.request.body)
 
     async def guarded(self, step: Awaitable[None]) -> None:
-        """Take a step; a change is not refused because it cannot be described."""
+        """Await a step, so that a failure to describe a change does not block the change."""
         try:
             await step
         except (ElsewhereError, VgdError):  # another server describes it, or the method says why
@@ -160,35 +159,33 @@ class Watch:
         """Run before the handler's method."""
 
     async def end(self, answer: Any) -> None:
-        """Note the change, given what the handler's method answers."""
+        """Record the change, given the handler's response."""
         if self._is_known:
             self.key = self.key or str(_object(answer).get("id", ""))
             note_change(self.handler, await self.change(await self.after()))
 
     async def after(self) -> Facts | None:
-        """Return the fields of the thing after the request."""
+        """Return the resource's fields after the request."""
         return self.body
 
     async def change(self, after: Facts | None) -> dict[str, Any]:
-        """Return the thing's name and the fields that differ, without secrets."""
+        """Return the resource's name and changed fields, without secrets."""
         secrets = await asyncio.to_thread(secret_store(installed()).values)
         was, now = difference(self.before, after, secrets)
         return {"name": self.key[:MOST_NAME], "before": was, "after": now}
 
 
 class StoredWatch(Watch, ABC):
-    """Describes a change by reading the thing before and after the request."""
+    """Describes a change by reading the resource before and after the request."""
 
     @abstractmethod
     async def read(self, key: str) -> Facts | None:
-        """Return the fields of a thing, None if it is not there."""
+        """Return the fields of a resource, or None if it does not exist."""
 
     async def begin(self) -> None:
-        """Read the thing."""
         self.before = await self.read(self.key) if self.key else None
 
     async def after(self) -> Facts | None:
-        """Read the thing again."""
         return await self.read(self.key) if self.key else None
 
 
@@ -200,7 +197,7 @@ def _object(text: Any) -> dict[str, Any]:
 
 
 def node_facts(entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Return entries in which what their types know as secret is `Hidden`."""
+    """Return flow entries with their secret fields wrapped in `Hidden`."""
     registry = installed()
     return [
         {key: plain[key] if key in plain else Hidden(value) for key, value in entry.items()}

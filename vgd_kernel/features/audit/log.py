@@ -1,7 +1,7 @@
-"""The audit log as a file: one JSON object per line, only ever appended to.
+"""The audit log file: append-only JSON lines.
 
-All servers of a state folder write into one file and take turns by a lock. A thread of its own
-writes, in order, so that requests do not wait for the disk; a process that ends writes the rest.
+All servers of a state folder share one file under a lock. A dedicated thread writes in order, so
+that requests do not wait for the disk. Pending entries are flushed when the process exits.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from vgd_kernel.system.files import BINARY, locked, sync_folder
 FILE = "audit.jsonl"
 
 TAIL_BYTES = 16_384
-"""What is read at first to find the last entry; most are much shorter."""
+"""The size of the first read when looking for the last entry."""
 
 _NUMBER = re.compile(rb'{"seq": (\d+)')
 _FIELDS = frozenset(
@@ -56,17 +56,17 @@ class AuditLog:
         permission: str = "",
         change: Mapping[str, Any] | None = None,
     ) -> None:
-        """Append an entry soon; what goes wrong is logged, with the entry.
+        """Queue an entry. If writing fails, the error and the entry are logged.
 
         Args:
-            what: Was done or asked for: method and path of a request.
-            result: HTTP status that tells what came of it.
-            who: Did it; empty when nobody knows.
-            address: From where.
-            space: Of a hub, in which.
-            permission: That it needs.
-            change: What ``what`` does not say: the thing's ``kind``, ``name`` and ``id``, the
-                ``action``, and the fields that differ ``before`` and ``after``; any of these.
+            what: The attempted action, such as the method and path of a request.
+            result: The outcome, as an HTTP status.
+            who: The username; empty if unknown.
+            address: The client's address.
+            space: The hub space, if any.
+            permission: The permission that the action requires.
+            change: Optional details: the resource's ``kind``, ``name`` and ``id``, the ``action``,
+                and the changed fields ``before`` and ``after``.
         """
         fields = {
             "time": time.time(),
@@ -81,7 +81,7 @@ class AuditLog:
         self._writer.submit(self._append, fields)
 
     async def entries(self, after: int = 0, limit: int = 1000) -> list[Entry]:
-        """Return entries with higher numbers, oldest first; all that was noted before is there.
+        """Flush the queue, and return the entries after a number, oldest first.
 
         Raises:
             PlatformError: The file cannot be read.
@@ -90,7 +90,7 @@ class AuditLog:
         return await asyncio.wrap_future(reading)
 
     async def changes(self, question: Question) -> dict[str, Any]:
-        """Return the `answer` to a question; all that was noted before is there.
+        """Flush the queue, and return the changes that match a query; see `answer`.
 
         Raises:
             PlatformError: The file cannot be read.
@@ -121,7 +121,7 @@ class AuditLog:
 
 
 def read_entries(file: Path, after: int = 0) -> Iterator[Entry]:
-    """Yield the entries of a log or an export; most of those up to a number are passed over.
+    """Yield the entries of a log or export, skipping most of those up to ``after``.
 
     Raises:
         PlatformError: It cannot be read, or a line is no entry.
@@ -150,10 +150,7 @@ def read_entries(file: Path, after: int = 0) -> Iterator[Entry]:
 
 
 def _last(file: BinaryIO) -> Entry | None:
-    """Return the last entry, None in an empty file.
-
-    What a process left that died while it wrote has no end of line, and is taken away.
-    """
+    """Return the last entry, if any, and truncate an incomplete line left by a crash."""
     size, taken = file.seek(0, os.SEEK_END), TAIL_BYTES
     while True:
         start = max(0, size - taken)

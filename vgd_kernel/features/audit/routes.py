@@ -1,4 +1,4 @@
-"""The audit log, and how it describes changes of flow files."""
+"""REST routes for the audit log, and the audit description of flow file changes."""
 
 from __future__ import annotations
 
@@ -18,15 +18,11 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
 
 MOST = 10_000
-"""Entries of one answer."""
+"""The maximum number of entries in a response."""
 
 
 def question_of(handler: web.RequestHandler) -> Question:
-    """Return what the query of a request asks the log.
-
-    Raises:
-        FlowError: Its words mean no time.
-    """
+    """Parse a request's filters; raise `FlowError` if a time phrase is invalid."""
     return Question.of(
         {name: handler.get_query_argument(name, "") for name in FILTERS}, time.time()
     )
@@ -34,7 +30,7 @@ def question_of(handler: web.RequestHandler) -> Question:
 
 class _Reading(VGDHandler):
     async def audit_log(self) -> AuditLog:
-        """Return the log; the server that runs the platform has it."""
+        """Return the log, which belongs to the server that runs the platform."""
         await self.platform()
         log: AuditLog = self.settings["vgd_audit"]()
         return log
@@ -57,7 +53,7 @@ class ChangesHandler(_Reading):
 
     @allowed("audit:read")
     async def get(self) -> None:
-        """Return who changed what, by time, person and thing."""
+        """Return changes, filtered by time, user and resource."""
         self.answer(await (await self.audit_log()).changes(question_of(self)))
 
 
@@ -76,7 +72,7 @@ class FlowWatch(StoredWatch):
         return {NODES: await asyncio.to_thread(node_facts, document.entries())}
 
     async def after(self) -> Facts | None:
-        """Read the file again; of a revision or a new name, the request's body tells."""
+        """Read the file again, or use the request body for a revision or a rename."""
         if self.subject.key:
             return await super().after()
         body = self.body

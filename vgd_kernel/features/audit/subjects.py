@@ -1,6 +1,6 @@
-"""What a request is about, in the words of people. Pure.
+"""Derives the resource and action of a request from its method and path. No I/O.
 
-It is read from method and path, which every entry has: so entries of older releases get it, too.
+Every entry has both, so this also works for entries from older releases.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ _ACTIONS = {
     "rollback": "rolled back", "forget": "device removed", "restart": "restarted",
     "runs": "ran", "scale": "scaled", "start": "started", "stop": "stopped", "undo": "undone",
 }  # fmt: skip
-"""By the last part of a path."""
+"""Actions by the last path segment."""
 
 _BY_METHOD = {"POST": "added", "PUT": "changed", "PATCH": "changed", "DELETE": "removed"}
 
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """A thing, and what is done to it.
+    """A resource and the action performed on it.
 
     Attributes:
         kind: ``job``, ``deployment``, ``secret`` …; empty: the entry is no request.

@@ -1,4 +1,4 @@
-"""Backups for processes that have stores open: ``vgd backup`` makes them (see `snapshots`)."""
+"""Runs ``vgd backup`` as a subprocess, for callers that have databases open."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "backup", "--json"
 
 
 class BackupCommand:
-    """The `Backups` of a folder or a hub."""
+    """Implements `Backups` for a folder or a hub."""
 
     def __init__(self, folder: Path, environment: Mapping[str, str]) -> None:
         """Take the folder, and the variables that say where its state is."""
@@ -38,7 +38,7 @@ class BackupCommand:
         try:
             output, errors = await process.communicate()
         except asyncio.CancelledError:
-            signal_child(process.popen, signal.SIGTERM)  # it removes what it has begun
+            signal_child(process.popen, signal.SIGTERM)  # it removes its partial archive
             await process.communicate()
             raise
         if process.returncode in (0, 1) and output:

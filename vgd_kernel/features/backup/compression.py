@@ -1,7 +1,7 @@
-"""gzip beside the work on files: zlib lets other threads run, and takes most of the time.
+"""Multithreaded gzip compression, overlapped with file I/O because zlib releases the GIL.
 
-Each block is a gzip member of its own, so several cores can compress. Members in a row are one
-gzip file (RFC 1952, section 2.2), and each has its checksum.
+Each block is a separate gzip member with its own checksum, so several cores can compress.
+Concatenated members form one gzip file (RFC 1952, section 2.2).
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ LEVEL = 1
 BLOCK_BYTES = 1024 * 1024
 
 THREADS = min(4, os.cpu_count() or 1)
-"""More would take the machine from the flows that run on it."""
+"""More threads would starve running flows."""
 
 
 class Compressor:
-    """What `tarfile` writes to; `finish` writes the rest, and `close` ends the threads."""
+    """A gzip sink for `tarfile`; `finish` flushes it, and `close` stops the threads."""
 
     def __init__(self, file: IO[bytes]) -> None:
         """Take the file."""
@@ -35,22 +35,18 @@ class Compressor:
         self._position = 0
 
     def write(self, data: bytes) -> None:
-        """Take bytes."""
         self._block += data
         self._position += len(data)
         if len(self._block) >= BLOCK_BYTES:
             self._hand_on(keep=2 * THREADS)
 
     def tell(self) -> int:
-        """Return how many bytes were taken."""
         return self._position
 
     def finish(self) -> None:
-        """Write all that was taken."""
         self._hand_on(keep=0)
 
     def close(self) -> None:
-        """End the threads."""
         self._threads.shutdown(cancel_futures=True)
 
     def _hand_on(self, *, keep: int) -> None:
@@ -61,9 +57,9 @@ class Compressor:
 
 
 class Decompressor:
-    """What `tarfile` reads from; it only seeks forward. `close` ends the thread.
+    """A read-ahead gzip source for `tarfile` that only seeks forward.
 
-    Reading raises `EOFError` where the file is cut off, and `zlib.error` where it is damaged.
+    Reading raises `EOFError` if the file is truncated, and `zlib.error` if it is corrupt.
     """
 
     def __init__(self, file: IO[bytes]) -> None:
@@ -75,7 +71,7 @@ class Decompressor:
         self._position = 0
 
     def read(self, size: int) -> bytes:
-        """Return so many bytes; fewer only at the end."""
+        """Return ``size`` bytes, or fewer at the end of the file."""
         pieces = []
         while size > 0 and (self._block or self._take_block()):
             piece, self._block = self._block[:size], self._block[size:]
@@ -85,23 +81,20 @@ class Decompressor:
         return b"".join(pieces)
 
     def tell(self) -> int:
-        """Return how many bytes were read."""
         return self._position
 
     def seek(self, position: int) -> None:
-        """Pass over bytes."""
         if position < self._position:
             raise ValueError("its members overlap")
         while self.read(min(BLOCK_BYTES, position - self._position)):
             pass
 
     def close(self) -> None:
-        """End the thread."""
         self._thread.shutdown(cancel_futures=True)
 
     def _take_block(self) -> bool:
         self._ahead.append(self._thread.submit(next, self._blocks, b""))
-        self._block = memoryview(self._ahead[0].result())  # what it raises, it raises again
+        self._block = memoryview(self._ahead[0].result())  # an error repeats on every read
         self._ahead.popleft()
         return bool(self._block)
 

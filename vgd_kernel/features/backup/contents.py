@@ -1,4 +1,4 @@
-"""Which folders make up the backup of a folder, a space and a hub."""
+"""Selects the directories that go into the backup of a folder, a space or a hub."""
 
 from __future__ import annotations
 
@@ -20,22 +20,22 @@ from vgd_kernel.system.sqlite import opened
 OF_ACCOUNT = frozenset({
     "models", "palette", "revisions.sqlite", "secrets", "security", "tables.sqlite", "workers",
 })  # fmt: skip
-"""What all folders of an account share; ``VGD_STATE_DIR`` puts it into the state folder."""
+"""Entries shared by an account's folders; ``VGD_STATE_DIR`` puts them in the state folder."""
 
 STATE_IN_HOME = Path(".local", "state", "visualgriddev")
-"""Where a space that is run by its owner's account has its state."""
+"""The state directory of a space that runs under its owner's account."""
 
 
 @dataclass(frozen=True, slots=True)
 class Places:
-    """Where a folder or a space has its things.
+    """The data locations of a folder or a space.
 
     Attributes:
         files: Flows, notebooks and runs.
-        state: Its state folder.
-        account: What it shares with other folders; may be the state folder.
-        is_home: The files are the home of an account, whose hidden entries are not ours.
-        others: Further folders that its settings name.
+        state: The state folder.
+        account: Data shared with the account's other folders; may equal ``state``.
+        is_home: Whether ``files`` is a home directory, whose hidden entries are skipped.
+        others: Additional folders named in the settings.
     """
 
     files: Path
@@ -47,13 +47,7 @@ class Places:
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """A part, and which of the entries at its top belong to it.
-
-    Attributes:
-        part: The part.
-        only: None: all.
-        without: Left out.
-    """
+    """A part, with the top-level entries to include (``only``; None for all) or exclude."""
 
     part: Part
     only: frozenset[str] | None = None
@@ -62,15 +56,13 @@ class Source:
 
 @dataclass(frozen=True, slots=True)
 class Contents:
-    """What is to be backed up.
+    """The inputs of a backup.
 
     Attributes:
-        kind: What it is.
-        name: Of the folder, space or hub.
-        folder: The folder itself.
-        sources: State comes before the files that it names, so that none of them is missing.
-        state_dir: See the manifest.
-        warnings: About what belongs to it and is out of reach.
+        name: The name of the folder, space or hub.
+        sources: State comes before the files that it refers to, so that none is missing.
+        state_dir: See `Manifest`.
+        warnings: Messages about data that belongs in the backup but is unreachable.
     """
 
     kind: Kind
@@ -82,11 +74,7 @@ class Contents:
 
 
 def of_folder(places: Places, *, space: str = "", state_dir: str = "") -> Contents:
-    """Return what a folder has, or the space of a name.
-
-    Raises:
-        BackupError: The folder is not there.
-    """
+    """Return the contents of a folder or space; raise `BackupError` if it is missing."""
     _check(places.files)
     is_one = places.state == places.account
     sources = [
@@ -107,11 +95,7 @@ def of_folder(places: Places, *, space: str = "", state_dir: str = "") -> Conten
 
 
 def of_space(note: HubNote, name: str) -> Contents:
-    """Return what one space of a hub has.
-
-    Raises:
-        BackupError: The hub has no such space.
-    """
+    """Return the contents of a hub's space; raise `BackupError` if it is missing."""
     spaces = dict(_spaces(note))
     if name not in spaces:
         raise BackupError(
@@ -122,14 +106,14 @@ def of_space(note: HubNote, name: str) -> Contents:
 
 
 def of_hub(note: HubNote, account: Path) -> Contents:
-    """Return all that a hub has: its own folder, and its spaces wherever they lie.
+    """Return the contents of a hub: its folder and all its spaces.
 
     Args:
-        note: Of the hub.
-        account: What the hub's own account keeps, such as its authority.
+        note: The hub's locations.
+        account: The data of the hub's account, such as its certificate authority.
 
     Raises:
-        BackupError: The folder is not there.
+        BackupError: The folder does not exist.
     """
     _check(note.folder)
     spaces = dict(_spaces(note))
@@ -175,7 +159,7 @@ def _spaces(note: HubNote) -> Iterator[tuple[str, Places]]:
 
 
 def _people(note: HubNote) -> list[str]:
-    """Return the hub's users: who only writes notebooks has a home, but no space yet."""
+    """Return the hub's users, including those who have a home but no space yet."""
     database = HubFolder(note.folder).database
     if not database.is_file():
         return []

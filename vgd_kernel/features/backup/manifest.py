@@ -1,7 +1,7 @@
-"""What an archive says of itself.
+"""The archive format and its manifest.
 
-An archive is a tar file, compressed by gzip, so any machine can look into it. Its first member is
-the manifest, its last one marks the end, and between them each *part* has a folder of its name.
+An archive is a standard gzipped tar file. Its first member is the manifest, its last member marks
+the end, and each *part* in between is a folder named after the part.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from vgd_kernel.model.errors import PlatformError
 
 FORMAT = 1
-"""Grows when an older release could not restore what a newer one writes."""
+"""Incremented when an older release could not restore the archive."""
 
 MANIFEST = "vgd-backup.json"
 END = "vgd-backup.end"
@@ -26,12 +26,12 @@ SUFFIX = ".vgd.tar.gz"
 SEALED_SUFFIX = f"{SUFFIX}.age"
 
 ARCHIVE_NAME = re.compile(r".+\.vgd\.tar\.gz(\.age)?(\.part)?", re.DOTALL)
-"""Backups are never part of a backup, wherever they lie."""
+"""Matches archives, which are always excluded from backups."""
 
 Kind = Literal["folder", "space", "hub"]
 
 Role = Literal["files", "home", "state", "account", "other"]
-"""What a part is.
+"""The kind of data in a part.
 
 ``files``: flows, notebooks and runs. ``home``: the same in the home of an account, without its
 hidden entries. ``state``: a state folder, or a folder of them. ``account``: what all folders of
@@ -39,7 +39,7 @@ an account share, such as secrets, identities and models. ``other``: a folder th
 """
 
 Tell = Callable[[int, int], None]
-"""Gets the bytes that are done, and those expected in all."""
+"""A progress callback that receives the completed and the total bytes."""
 
 
 class BackupError(PlatformError):
@@ -50,10 +50,10 @@ class Part(BaseModel):
     """A folder in an archive.
 
     Attributes:
-        name: Of its folder in the archive.
-        role: What it is.
-        path: Where it lay.
-        account: That must be on the machine for it: whose home it is, or who runs its spaces.
+        name: The folder name in the archive.
+        path: The original location.
+        account: The system account that a restore requires: the home's owner, or the account that
+            runs the spaces.
     """
 
     model_config = ConfigDict(frozen=True, defer_build=True)
@@ -68,14 +68,12 @@ class Manifest(BaseModel):
     """The first member of an archive.
 
     Attributes:
-        format: See `FORMAT`.
-        release: Of VisualGridDev, which wrote it.
-        store_version: Schema version of that release's store.
-        kind: What it is a backup of.
-        name: Of the folder, space or hub.
+        release: The VisualGridDev version that wrote the archive.
+        store_version: The schema version of that release's store.
+        name: The name of the folder, space or hub.
         created: Seconds since the epoch.
-        size_bytes: Of all files, when the backup began.
-        state_dir: The state folder that the folder's ``vgd.toml`` names; empty: none.
+        size_bytes: The total size of the files when the backup started.
+        state_dir: The state folder set in the folder's ``vgd.toml``, if any.
         parts: The part called ``files`` is the folder itself.
     """
 
@@ -94,16 +92,7 @@ class Manifest(BaseModel):
 
 @dataclass(frozen=True, slots=True)
 class Summary:
-    """What came of a backup, a check or a restore.
-
-    Attributes:
-        archive: The file.
-        manifest: What it says of itself.
-        files: How many it holds.
-        size_bytes: Of these files.
-        seconds: That the work took.
-        warnings: What a person should know, a sentence each.
-    """
+    """The result of a backup, check or restore. Each warning is a sentence."""
 
     archive: Path
     manifest: Manifest

@@ -1,4 +1,4 @@
-"""What is asked of a backup, and the service that makes one for a node."""
+"""Backup options, and the service protocol that the backup node uses."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ class BackupOrder(BaseModel):
     """The options of ``vgd backup``.
 
     Attributes:
-        to: Folder of the archives; ``backups`` in the folder that is backed up when empty.
-        keep: So many of the newest archives stay; 0: all.
-        passphrase_file: Holds the passphrase; empty: the archive is not encrypted.
-        exclude: Names or paths that are left out, with ``*`` and ``?``.
+        to: The destination; defaults to ``backups`` in the folder that is backed up.
+        keep: The number of recent archives to retain; 0 retains all.
+        passphrase_file: The file with the passphrase; empty disables encryption.
+        exclude: Names or paths to exclude, with the wildcards ``*`` and ``?``.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)

@@ -1,7 +1,7 @@
-"""Backups by the clock.
+"""Scheduled backups.
 
-That of a folder or a space is an ordinary job, whose flow has a *backup* node. That of a hub needs
-the rights of the service, which no job has: the service follows a plan in its folder.
+A folder or space uses an ordinary job with a *backup* node. A hub backup needs the service's
+privileges, which no job has, so the service follows a plan file in its folder.
 """
 
 from __future__ import annotations
@@ -38,13 +38,13 @@ def backup_flow(order: BackupOrder) -> list[Entry]:
 
 
 class HubPlan(BaseModel):
-    """When and how the service backs its hub up.
+    """The schedule and options of a hub's backups.
 
     Attributes:
         cron: See `vgd_kernel.model.units.cron`.
-        timezone: IANA name of the zone that it is meant in.
-        order: Its paths are relative to the hub's folder, unless they are absolute.
-        since: When it was made or last followed, in seconds since the epoch.
+        timezone: The IANA time zone of the schedule.
+        order: Relative paths in it start at the hub's folder.
+        since: The time of the plan's creation or last run, in seconds since the epoch.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
@@ -80,11 +80,7 @@ def read_plan(spaces: Path) -> HubPlan | None:
 
 
 def write_plan(spaces: Path, plan: HubPlan | None) -> None:
-    """Have a service follow a plan, or none.
-
-    Raises:
-        BackupError: It cannot be written.
-    """
+    """Save a hub's plan, or delete it if None; raise `BackupError` on failure."""
     try:
         if plan is None:
             (spaces / _PLAN).unlink(missing_ok=True)

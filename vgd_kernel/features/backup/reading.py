@@ -1,4 +1,4 @@
-"""Reads an archive from its first byte to its last, and trusts none of them."""
+"""Reads a backup archive sequentially, and validates it as untrusted input."""
 
 from __future__ import annotations
 
@@ -30,19 +30,14 @@ from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.paths import is_plain_name
 
 MOST_MANIFEST_BYTES = 8 * 1024 * 1024
-"""That of a hub with 10,000 people has 3 MB."""
+"""The manifest of a hub with 10,000 users is 3 MB."""
 
 _GZIP = b"\x1f\x8b"
 _DAMAGE = (EOFError, OSError, ValueError, tarfile.TarError, zlib.error)
 
 
 class Archive:
-    """An open archive. Every method raises `BackupError` for what is wrong with it.
-
-    Attributes:
-        path: Of the file.
-        manifest: What it says of itself.
-    """
+    """An open archive. Every method raises `BackupError` if the archive is invalid."""
 
     def __init__(
         self,
@@ -78,9 +73,9 @@ class Archive:
         self.manifest = self._read_manifest(first)
 
     def members(self) -> Iterator[tuple[str, PurePath, tarfile.TarInfo]]:
-        """Yield files, folders and links, each with its part's name and its path below that.
+        """Yield each file, folder and link with its part's name and its path in the part.
 
-        The archive is known to be whole when the last one has been taken, not before.
+        The archive is verified only once the iterator is exhausted.
         """
         parts = {part.name for part in self.manifest.parts}
         while True:
@@ -124,7 +119,7 @@ class Archive:
         return Summary(self.path, self.manifest, self._files, self._done, seconds, warnings)
 
     def _read_to_the_end(self) -> None:
-        """Have gzip compare its checksum, which stands behind all data."""
+        """Read on, so that gzip verifies its trailing checksum."""
         while self._plain.read(BLOCK_BYTES):
             pass
 
@@ -190,11 +185,11 @@ def open_archive(
 
     Args:
         path: The file.
-        passphrase: Asked only when it is encrypted.
-        tell: Hears of the progress; what it raises cancels the work.
+        passphrase: Called only if the archive is encrypted.
+        tell: The progress callback; an exception from it cancels the operation.
 
     Raises:
-        BackupError: It is missing, foreign, damaged or newer, or the passphrase is wrong.
+        BackupError: The file is missing, invalid or too new, or the passphrase is wrong.
     """
     try:
         file = path.open("rb")

@@ -1,7 +1,7 @@
-"""Restores an archive: all of it, or nothing.
+"""Restores an archive atomically, and reports its effects on deployments and revocations.
 
-Everything is unpacked and checked out of sight (`Stage`). Only then do some renames put it in
-place, and those are undone when one of them fails or is interrupted.
+Everything is first unpacked and checked in hidden folders (`Stage`). Renames then put it in place,
+and are undone if one of them fails or is interrupted.
 """
 
 from __future__ import annotations
@@ -37,18 +37,18 @@ def restore(
     announce: Callable[[str], None] = lambda text: None,
     dry_run: bool = False,
 ) -> Summary:
-    """Put the parts of an archive in their places.
+    """Restore the parts of an archive to their targets.
 
     Args:
-        archive: Nothing but its manifest has been read.
+        archive: An archive of which only the manifest has been read.
         targets: See `targets_of`.
-        replace: What is in the way is set aside, into a folder beside its own.
-        owner: The account of the space that it is restored as.
-        announce: Gets a sentence for each affected deployment or authority, before any change.
-        dry_run: Stop after that, and leave nothing behind; the targets may be in use.
+        replace: Move existing files to a sibling folder.
+        owner: The account of the destination space.
+        announce: Receives a sentence for each affected deployment or authority, before any change.
+        dry_run: Stop after announcing, and clean up; the targets may be in use.
 
     Raises:
-        BackupError: The archive is damaged, a target is in use or not empty, or the disk refuses.
+        BackupError: The archive is corrupt, a target is in use or not empty, or writing fails.
     """
     stage = Stage(targets, owner=owner, by_name=archive.manifest.kind == "hub")
     try:
@@ -108,7 +108,7 @@ def _put_in_place(stage: Stage, targets: list[Target], undo: contextlib.ExitStac
 
 
 def _staying(new: Path, account: Path, targets: list[Target]) -> set[Path]:
-    """Return the entries of a backup that an account has its own of; the two are never mixed."""
+    """Return the backup's entries that the account already has; the two are never mixed."""
     staying = {
         entry
         for entry in new.iterdir()
@@ -137,7 +137,7 @@ def _set_aside(folder: Path, occupants: list[Path], undo: contextlib.ExitStack) 
 
 
 def _merge(new: Path, folder: Path, staying: set[Path], undo: contextlib.ExitStack) -> None:
-    """Move entries into a folder; what is there already, such as a home's profile, stays."""
+    """Move entries into a folder without replacing existing ones, such as a shell profile."""
     for entry in sorted(set(new.iterdir()) - staying):
         place = folder / entry.name
         if not os.path.lexists(place):
@@ -147,13 +147,13 @@ def _merge(new: Path, folder: Path, staying: set[Path], undo: contextlib.ExitSta
 
 
 def _rename(before: Path, after: Path, undo: contextlib.ExitStack) -> None:
-    # noted first: an interrupt may come between the two lines
+    # Register the undo first, because an interrupt may arrive between the two lines.
     undo.callback(lambda: after.rename(before) if os.path.lexists(after) else None)
     before.rename(after)
 
 
 def _add_secrets(source: Path, folder: Path) -> list[str]:
-    """Give an account the secrets of a backup that it lacks; return what is to be said of it."""
+    """Add the backup's secrets that the account lacks, and return warnings."""
     registry = Registry()
     own = SecretStore(folder, registry)
     try:

@@ -1,4 +1,4 @@
-"""What the backup node asks its context for."""
+"""Provides the `Backups` service to the backup node."""
 
 from __future__ import annotations
 
@@ -22,7 +22,6 @@ def services(settings: Settings) -> dict[type, object]:
 
 
 def _backups() -> Backups:
-    """Return what backs up the folder that this process works in."""
     from vgd_kernel.features.backup.command import BackupCommand
 
     return BackupCommand(Path.cwd(), whole_environment())

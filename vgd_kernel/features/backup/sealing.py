@@ -1,8 +1,8 @@
-"""Encryption by a passphrase, in the format of age (https://age-encryption.org/v1).
+"""Passphrase encryption in the age format (https://age-encryption.org/v1).
 
-So ``age --decrypt`` opens a backup without VisualGridDev. Only the recipient type ``scrypt`` is
-known here. The payload is a stream of chunks of 64 KiB, each authenticated with its number and
-whether it is the last one: a file that is changed or cut off does not decrypt.
+``age --decrypt`` can open a backup without VisualGridDev. Only ``scrypt`` recipients are supported.
+Each 64 KiB chunk is authenticated with its number and a last-chunk flag, so a modified or truncated
+file does not decrypt.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class Sealer(io.RawIOBase):
         self._number = 0
 
     def write(self, data: Any) -> int:
-        """Take bytes. A full chunk is held back, since it may be the last one."""
+        """Buffer and encrypt data. A full chunk is held back, since it may be the last."""
         self._pending += data
         while len(self._pending) > _CHUNK:
             self._seal(is_last=False)
@@ -108,7 +108,7 @@ class Unsealer(io.RawIOBase):
         self._number = 0
 
     def read(self, size: int = -1) -> bytes:
-        """Return up to so many bytes of one chunk; none at the end."""
+        """Return up to ``size`` bytes of one chunk, or no bytes at the end."""
         if not self._plain and self._next is not None:
             chunk, self._next = self._next, self._file.read(_CHUNK + _TAG) or None
             nonce = _nonce(self._number, is_last=self._next is None)
@@ -142,11 +142,7 @@ def read_passphrase(file: Path) -> str:
 
 
 def check_passphrase(passphrase: str) -> None:
-    """Refuse a passphrase that is too short to protect keys.
-
-    Raises:
-        BackupError: It is.
-    """
+    """Raise `BackupError` if a passphrase is too short to protect keys."""
     if len(passphrase) < SHORTEST_PASSPHRASE:
         raise BackupError(
             f"The passphrase has {len(passphrase)} characters, but needs at least "

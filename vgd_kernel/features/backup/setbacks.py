@@ -12,7 +12,7 @@ from vgd_kernel.services.states.surveying import DATABASE
 from vgd_kernel.system.sqlite import opened
 
 _STORES = (DATABASE, f"*/state/{DATABASE}", f"servers/*/{DATABASE}")
-"""Where the store of a folder, and those of a hub's spaces, are below a part with state."""
+"""Patterns for the stores of a folder and of a hub's spaces, relative to a state part."""
 
 
 class _Deployment(NamedTuple):
@@ -22,7 +22,7 @@ class _Deployment(NamedTuple):
 
 
 def setbacks(targets: list[Target], staged: Callable[[Path], Path]) -> Iterator[str]:
-    """Yield a sentence for each running deployment that a restore sets back or removes.
+    """Yield a sentence for each running deployment that a restore reverts or removes.
 
     Args:
         targets: Where the parts of the archive go.

@@ -1,7 +1,7 @@
-"""One file as it was at one moment, although it is being written.
+"""Consistent copies of files that are being written.
 
-Closing a file ends all POSIX locks that the process has on it, those of SQLite included. So a
-backup is made by a process of its own, never by one that has the stores open.
+Closing a file releases all of the process's POSIX locks on it, including SQLite's. A backup
+therefore runs in a separate process, never in one that has the stores open.
 """
 
 from __future__ import annotations
@@ -19,21 +19,20 @@ from vgd_kernel.system.files import without_links
 from vgd_kernel.system.live_files import SQLITE_HEADER, database_copy
 
 SMALL_BYTES = 8 * 1024 * 1024
-"""A file up to this size is read whole, and again when it changed meanwhile."""
+"""A file up to this size is read into memory, and reread if it changed meanwhile."""
 
 TRIES = 5
 
 
 @dataclass(slots=True)
 class Snapshot:
-    """What goes into the archive.
+    """The content of one file, for the archive.
 
     Attributes:
-        data: Has at least `size_bytes`, unless the file shrinks.
-        size_bytes: How much of it.
-        status: Owner, mode and time of the file.
-        is_database: It was copied by SQLite.
-        is_torn: It changed while it was read; known when the block has ended.
+        data: Has at least ``size_bytes`` bytes, unless the file shrinks.
+        status: The file's owner, mode and modification time.
+        is_database: Whether SQLite made the copy.
+        is_torn: Whether the file changed during the read; set when the ``with`` block exits.
     """
 
     data: IO[bytes]
@@ -45,7 +44,7 @@ class Snapshot:
 
 @contextlib.contextmanager
 def snapshot(path: Path) -> Iterator[Snapshot]:
-    """Give the content of a regular file.
+    """Yield a consistent copy of a regular file.
 
     Raises:
         OSError: It cannot be read, or has become a link.
@@ -60,7 +59,7 @@ def snapshot(path: Path) -> Iterator[Snapshot]:
 
 @contextlib.contextmanager
 def of_bytes(path: Path) -> Iterator[Snapshot]:
-    """Give the bytes of a regular file, whatever they mean."""
+    """Yield the raw bytes of a regular file, even if it is a database."""
     with _open(path) as file:
         for _ in range(TRIES):
             status = os.fstat(file.fileno())

@@ -1,6 +1,6 @@
-"""Puts a restore together in hidden folders inside its targets, where nothing runs it yet.
+"""Stages a restore in hidden folders inside its targets.
 
-Symbolic links are made last, so that nothing is ever written through one.
+Symbolic links are created last, so that nothing is ever written through one.
 """
 
 from __future__ import annotations
@@ -38,18 +38,15 @@ class Stage:
     """The hidden folders of one restore.
 
     Attributes:
-        roots: The targets that lie in no other one; each has a hidden folder.
-        made: Folders that were not there before, outer ones first.
-        warnings: What a person should know.
+        roots: The outermost targets; each has a hidden folder.
+        made: The folders that this restore created, outermost first.
     """
 
     def __init__(self, targets: list[Target], *, owner: Account | None, by_name: bool) -> None:
-        """Prepare.
+        """Plan the staging folders for ``targets``, which are ordered outermost first.
 
-        Args:
-            targets: Outer folders first.
-            owner: Gets all files, if this process is root's.
-            by_name: Without one, root gives each file to the account of the name that had it.
+        As root, all files are given to ``owner``. Without an owner, ``by_name`` gives each file to
+        the account with its original owner's name.
         """
         self.roots: list[Path] = []
         for target in targets:
@@ -65,13 +62,13 @@ class Stage:
         self._stores: dict[Path, tarfile.TarInfo] = {}
 
     def path_of(self, path: Path) -> Path:
-        """Return where something is until it goes to its place."""
+        """Return the staging location of a target path."""
         root = next(root for root in self.roots if path.is_relative_to(root))
         return root / STAGE / "new" / path.relative_to(root)
 
     @contextlib.contextmanager
     def opened(self) -> Iterator[None]:
-        """Have the hidden folders while the block runs; if it fails, all that was made goes.
+        """Create the hidden folders for a block, and remove all new folders if it fails.
 
         Raises:
             BackupError: Another restore is at work there.
@@ -90,14 +87,14 @@ class Stage:
                     )
                 cleanup.callback(shutil.rmtree, root / STAGE)
                 cleanup.callback(held.close)
-                shutil.rmtree(self.path_of(root), ignore_errors=True)  # of one that was killed
+                shutil.rmtree(self.path_of(root), ignore_errors=True)  # left by a killed restore
                 self.path_of(root).mkdir()
             yield
             if not self._is_discarded:
                 self.made.clear()
 
     def discard(self) -> None:
-        """Have all that was made removed when the block of `opened` ends."""
+        """Remove all new folders when the `opened` block exits."""
         self._is_discarded = True
 
     def fill(self, archive: Archive) -> None:
@@ -136,7 +133,7 @@ class Stage:
             before.rename(after)
 
     def shut(self, undo: contextlib.ExitStack) -> None:
-        """Keep others out of folders that were there before, as far as the archive's did."""
+        """Restrict the permissions of existing folders to those in the archive."""
         for root in self.roots:
             if top := self._folders.get(self.path_of(root)):
                 mode = stat.S_IMODE(root.stat().st_mode)
@@ -185,7 +182,7 @@ class Stage:
             self.warnings += [text] * (text not in self.warnings)
 
     def _correct_paths(self) -> list[tuple[Path, Path]]:
-        """Tell states and revisions of their new folders; return the states that get new names."""
+        """Update the paths in state and revisions; return the state folders to rename."""
         moves = {Path(target.part.path): target.path for target in self._targets}
         renames = []
         for path, member in self._stores.items():

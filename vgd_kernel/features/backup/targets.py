@@ -1,7 +1,7 @@
-"""Where the parts of an archive go, and whether they may.
+"""Maps the parts of an archive to restore destinations, and checks those.
 
-No path that an archive names is written to unless a person has agreed to it: a part goes below the
-folder that they name, to the state folder of their account, or where ``--move`` says.
+A path from the archive is never written without the user's consent. A part goes below the chosen
+folder, to the account's state folder, or where ``--move`` says.
 """
 
 from __future__ import annotations
@@ -24,25 +24,19 @@ MOST_NAMED = 3
 _LOCKS = (
     "lock.sqlite", "seat-lock.sqlite", SERVICE_LOCK, "*/state/lock.sqlite", "servers/*/lock.sqlite",
 )  # fmt: skip
-"""What a server or a hub's service holds while it runs, below a part with state."""
+"""Lock files that a running server or hub service holds, relative to a state part."""
 
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """Where a part goes.
-
-    Attributes:
-        part: The part.
-        path: Its new place.
-        role: What it is there: the files of a folder may go into a home.
-    """
+    """The destination of a part. The role may differ, as when files go into a home."""
 
     part: Part
     path: Path
     role: Role
 
     def occupants(self) -> list[Path]:
-        """Return what stands in the way. What an account has already stays beside what comes."""
+        """Return the conflicting entries. An account's data is merged, so it has none."""
         if self.role == "account" or not self.path.is_dir():
             return []
         return sorted(
@@ -57,16 +51,16 @@ class Target:
 def targets_of(
     manifest: Manifest, places: Places, *, moves: Mapping[Path, Path], same_paths: bool = False
 ) -> list[Target]:
-    """Return where each part goes, outer folders first.
+    """Return the destination of each part, outermost first.
 
     Args:
-        manifest: Of the archive.
-        places: Of the folder, space or hub that it is restored as.
-        moves: For parts outside of the folder: a folder of before to its new place.
-        same_paths: Those that no move is about go where they were.
+        manifest: The archive's manifest.
+        places: The locations of the destination folder, space or hub.
+        moves: New locations by old folder, for parts outside the main folder.
+        same_paths: Restore the remaining parts to their original paths.
 
     Raises:
-        BackupError: Nobody has said where a part goes, or its account is missing.
+        BackupError: A part has no destination, or its account does not exist.
     """
     before = Path(next(part.path for part in manifest.parts if part.name == "files"))
     moves = {before: places.files, **moves}
@@ -97,7 +91,7 @@ def targets_of(
 
 
 def moved(path: Path, moves: Mapping[Path, Path]) -> Path | None:
-    """Return where a path is after the move of the nearest folder above it; None: none moves.
+    """Apply the move of a path's nearest ancestor; return None if no ancestor moves.
 
     >>> moved(Path("/home/ada"), {Path("/home"): Path("/srv")}).as_posix()
     '/srv/ada'

@@ -1,4 +1,4 @@
-"""The entries of a part, in the order in which they are backed up, and what is left out."""
+"""Lists the files of each backup part in order, and applies the exclusions."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from vgd_kernel.features.backup.manifest import ARCHIVE_NAME
 from vgd_kernel.services.states.surveying import DATABASE
 
 STAGE = ".vgd-restoring"
-"""Folder in which a restore puts things together."""
+"""The staging folder of a restore."""
 
 _OF_A_PROCESS = frozenset({
     "lock.sqlite", "pid", "scratch", "seat-lock.sqlite", "server.json", "servers", "slowed.json",
     "workers.json",
 })  # fmt: skip
-"""What in a state folder is about running processes. Without ``servers`` one of several servers
-comes back as a single one."""
+"""State entries that describe running processes. Without ``servers``, a member of a server group is
+restored as a standalone server."""
 
 _DERIVED = frozenset({".cache", ".npm", "__pycache__", STAGE})
 
@@ -28,7 +28,7 @@ _DERIVED_IF_IT_HAS = frozenset({"CACHEDIR.TAG", "conda-meta", "pyvenv.cfg"})
 
 
 class Walk:
-    """Goes through the parts of one backup."""
+    """Traverses the parts of one backup."""
 
     def __init__(
         self,
@@ -36,12 +36,12 @@ class Walk:
         patterns: Collection[str],
         unreadable: Callable[[Source, Path, OSError], None],
     ) -> None:
-        """Prepare.
+        """Configure the traversal.
 
         Args:
-            sources: All parts; one that lies in another is left to itself.
-            patterns: Names or paths that are left out of people's files, with ``*`` and ``?``.
-            unreadable: Hears of a folder that cannot be listed.
+            sources: All parts; a nested part is skipped in its parent.
+            patterns: Names or paths to exclude from users' files, with ``*`` and ``?``.
+            unreadable: Called for a folder that cannot be listed.
         """
         self._roots = {source.part.path for source in sources}
         self._patterns = [pattern.removeprefix("./").strip("/") for pattern in patterns]

@@ -1,4 +1,4 @@
-"""Writes an archive. It gets its name when it is whole, and only then do older ones go."""
+"""Writes a backup archive. Older archives are deleted only after the new one is complete."""
 
 from __future__ import annotations
 
@@ -55,22 +55,22 @@ def write_backup(
     """Write an archive that only this user can read.
 
     Args:
-        contents: What goes into it.
-        to: Folder of the archives; it is made when it is not there.
-        keep: So many of the newest archives of these contents stay there; None: all.
-        passphrase: Encrypts it.
+        contents: The data to back up.
+        to: The destination folder, which is created if needed.
+        keep: The number of recent archives of these contents to retain; None retains all.
+        passphrase: Encrypts the archive.
         exclude: See `Walk`.
-        tell: Hears of the progress; what it raises cancels the backup.
+        tell: The progress callback; an exception from it cancels the backup.
 
     Raises:
-        BackupError: State cannot be read, or the archive cannot be written.
+        BackupError: The state cannot be read, or the archive cannot be written.
     """
     assert keep is None or keep >= 1, "the new archive always stays"
     if passphrase is not None:
         check_passphrase(passphrase)
     began_s, series = time.monotonic(), name_of_state(contents.folder).lstrip(".")
     try:
-        with locked(to / f".{series}{SUFFIX}.part"):  # two backups of the same take turns
+        with locked(to / f".{series}{SUFFIX}.part"):  # serializes backups of one folder
             for unfinished in _archives(to, series, ending=r"\.part"):
                 unfinished.unlink()
             archive = _new_name(to, series, SUFFIX if passphrase is None else SEALED_SUFFIX)
@@ -157,7 +157,7 @@ class _Packer:
         return manifest
 
     def read(self, size: int = 0, /) -> bytes:
-        """Return the next bytes of the present file; zeros for what it has lost meanwhile."""
+        """Return the next bytes of the current file, padded with zeros if it shrank."""
         self.done += size
         self._tell(self.done, max(self.done, self._expected))
         return self._data.read(size).ljust(size, b"\0")
@@ -211,7 +211,7 @@ class _Packer:
             return opened.enter_context(of_bytes(path))
 
     def _is_needed(self, source: Source) -> bool:
-        """Tell whether a backup without all of a part is none; no space spoils that of a hub."""
+        """Return whether a read error in a part is fatal. One space never fails a hub backup."""
         return source.part.role in ("state", "account") and self._contents.kind != "hub"
 
     def _unreadable(self, source: Source, path: Path, error: Exception) -> None:
@@ -239,7 +239,7 @@ def _member(name: str, status: os.stat_result) -> tarfile.TarInfo:
 
 @cache
 def _names(user: int, group: int) -> tuple[str, str]:
-    """Return the names of an owner; on another machine the numbers are those of others."""
+    """Return the user and group names, because numeric IDs differ between machines."""
     names = ["", ""]
     with contextlib.suppress(AttributeError, KeyError):  # Windows; an account that was deleted
         names[0] = posix.getpwuid(user).pw_name

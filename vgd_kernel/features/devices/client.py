@@ -1,4 +1,4 @@
-"""The calls of a `Client` about devices."""
+"""`Client` methods for devices."""
 
 from __future__ import annotations
 

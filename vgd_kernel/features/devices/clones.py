@@ -1,7 +1,7 @@
-"""Tells a clone from a device that has rebooted or moved, and stops it.
+"""Distinguishes a clone from a device that has rebooted or moved, and stops the clone.
 
-Both look alike: a second link with the same key. The proof of a clone is that the first link still
-answers afterward. Fingerprints prove nothing; they only say which machine is the original.
+Both appear as a second link with the same key. A clone is proven only if the first link still
+responds. Fingerprints merely identify which machine is the original.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
 
 ANSWER_S = 5.0
-"""Time for the earlier link of what looks like the same machine. Another machine has to wait until
-that link is lost."""
+"""The ping timeout for the earlier link if the fingerprints match. A different machine must wait
+until that link is lost."""
 
 DISMISSAL_S = 20.0
 """Time for a clone to confirm that it stops."""

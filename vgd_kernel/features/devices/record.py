@@ -1,4 +1,4 @@
-"""What a server remembers about a device. No I/O, no clock; times are Unix timestamps."""
+"""A server's stored state about a device. No I/O or clock; times are Unix timestamps."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.cluster.card import WorkerCard
 
 REPLACED_AFTER_S = 7 * 24 * 3600.0
-"""Hardware that has had an identity to itself for so long becomes the original."""
+"""Hardware that has been the only user of an identity for this long becomes the original."""
 
 MOST_CLONES = 200
 MOST_LABELS = 100
@@ -58,7 +58,7 @@ class DeviceRecord:
         return card.secure or (is_standalone(card) and not card.name.endswith(f"-{card.pid}"))
 
     def labeled(self, card: WorkerCard) -> WorkerCard:
-        """Return a card with the labels that count."""
+        """Return a card with the server's label overrides applied."""
         labels = {**card.labels, **self.overrides}
         return replace(card, labels={k: v for k, v in labels.items() if v is not None})
 
@@ -86,7 +86,7 @@ class DeviceRecord:
         return overrides
 
     def admit(self, card: WorkerCard, source: str, now_s: float) -> None:
-        """Note that the device has connected."""
+        """Record that the device has connected."""
         if not self.original or not shares_identity(card, self.card):
             self.original, self.clones = card.fingerprint, {}
         if card.fingerprint in ("", self.original):
@@ -97,7 +97,7 @@ class DeviceRecord:
         self.see(now_s)
 
     def see(self, now_s: float) -> None:
-        """Note a sign of life."""
+        """Record a heartbeat."""
         self.last_seen = now_s
         if self.moved is not None and now_s - self.moved > REPLACED_AFTER_S:
             self.original, self.moved = self.card.fingerprint, None
@@ -114,7 +114,7 @@ class DeviceRecord:
         )
 
     def add_clone(self, card: WorkerCard, source: str) -> bool:
-        """Remember a clone; return whether that is news."""
+        """Record a clone, and return whether it is new."""
         is_new = card.fingerprint not in self.clones and len(self.clones) < MOST_CLONES
         if is_new:
             self.clones[card.fingerprint] = source
@@ -122,7 +122,7 @@ class DeviceRecord:
 
     @property
     def problem(self) -> str:
-        """What an operator should know about its identity; empty if nothing."""
+        """A warning about the device's identity, or an empty string."""
         if self.clones:
             sources = ", ".join(sorted(set(self.clones.values())))
             return f"A clone with this device's identity was refused at {sources}. {REMEDY}"
@@ -146,7 +146,7 @@ class DeviceRecord:
 
 
 def is_standalone(card: WorkerCard) -> bool:
-    """Tell ``vgd worker`` from preloaded Dask workers, which may share one identity."""
+    """Return whether this is ``vgd worker``; preloaded Dask workers may share an identity."""
     return bool(card.home or card.fingerprint)
 
 

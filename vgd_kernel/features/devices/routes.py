@@ -1,4 +1,4 @@
-"""The list of devices, and commands to them."""
+"""REST routes that list and manage devices."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.services.redacted_output import RECENT_WRITES
 
 
 class LabelsBody(Body):
-    """Labels to set or, with None, to remove, and those that the device decides again."""
+    """Labels to set or, with None, to remove, and labels to reset to the device's values."""
 
     labels: dict[str, str | None] = Field(default_factory=dict)
     reset: list[str] = Field(default_factory=list)

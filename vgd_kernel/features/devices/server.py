@@ -1,4 +1,4 @@
-"""Devices in a server."""
+"""Sets up the device registry in a server."""
 
 from __future__ import annotations
 

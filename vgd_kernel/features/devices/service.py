@@ -1,4 +1,4 @@
-"""The devices of a server: their list, their labels, and commands to them."""
+"""The device registry: lists a server's devices, screens their links and manages them."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ SAVE_EVERY_S = 300.0
 """How often the readings of connected devices are stored; other changes are stored at once."""
 
 RECONNECT_S = 60.0
-"""The least time that a device gets to find a server that has restarted."""
+"""The minimum time for a device to reconnect after a server restart."""
 
 _DISK, _DISK_LIMIT = "vgd_worker_disk_bytes", "vgd_worker_disk_limit_bytes"
 _OUTBOX = "vgd_worker_outbox_messages"
@@ -44,13 +44,13 @@ logger = logging.getLogger(__name__)
 
 
 class Devices:
-    """All calls on the loop of the platform.
+    """The device registry. Call all methods on the platform's event loop.
 
     A method that takes a name raises `UnknownWorkerError` if no device has it.
     """
 
     def __init__(self, table: DeviceTable, deployments: Deployments) -> None:
-        """Screen the links of a controller; `load` has to come before that starts."""
+        """Screen the controller's links. Call `load` before the controller starts."""
         self.monotonic: Callable[[], float] = time.monotonic
         self._table = table
         self._deployments = deployments
@@ -78,7 +78,7 @@ class Devices:
                 self._expected_until_s[name] = self.monotonic() + grace_s
 
     async def start(self) -> None:
-        """Let the devices return that were connected."""
+        """Start the cluster if devices were connected before the restart."""
         if self._expected_until_s:
             self._deployments.ensure_cluster()
 
@@ -148,7 +148,7 @@ class Devices:
         }
 
     def _refresh(self) -> None:
-        """Take up what the controller knows."""
+        """Update the records from the controller's state."""
         for name, record in tuple(self._records.items()):
             before, links = (record.is_online, record.flows), self._open_links(name)
             if not links:
@@ -213,7 +213,7 @@ class Devices:
         async with self._screening[card.name]:
             if await self._is_clone(link):
                 await clones.refuse(link, self._report_clone(link).source)
-                if card.fingerprint:  # an older clone does not stop, and comes again and again
+                if card.fingerprint:  # a clone on an older release keeps reconnecting
                     self._tasks.spawn(self._reclaim_wires(card.name))
                 return False
             if card.name not in self._records:
@@ -227,7 +227,7 @@ class Devices:
             return True
 
     async def _is_clone(self, link: Link) -> bool:
-        """Judge a new link; if it is the original's, close the others with its identity."""
+        """Return whether a new link is a clone's; if not, close others with its identity."""
         card, record = link.card, self._records.get(link.card.name)
         if record is None or not is_standalone(card):
             return False
@@ -261,7 +261,7 @@ class Devices:
         return record
 
     def _clear_clone(self, fingerprint: str) -> None:
-        """End the reports about a machine that now has an identity of its own."""
+        """Clear the clone reports of a machine that now has its own identity."""
         for name, record in self._records.items():
             if fingerprint and record.clones.pop(fingerprint, None) is not None:
                 self._unsaved.add(name)
@@ -394,6 +394,6 @@ def _revoke(authority: Authority, name: str) -> None:
             f'A server or client is also named "{name}", and would lose its certificate. To revoke '
             f"both, run `vgd ca revoke {name}`."
         )
-    with contextlib.suppress(PeerError):  # nothing of it is valid any more
+    with contextlib.suppress(PeerError):  # it has no valid certificate left
         authority.revoke(name)
     authority.wait_until_shared()

@@ -9,7 +9,7 @@ from vgd_kernel.system.sqlite import Database
 
 
 class DeviceTable:
-    """Reads and writes those documents."""
+    """The table of devices, with one JSON document for each."""
 
     def __init__(self, database: Database) -> None:
         """Use an open database."""

@@ -1,20 +1,20 @@
-"""VisualGridDev for many people: a JupyterHub, its spaces, shares and usage limits.
+"""Multi-user support: a JupyterHub with spaces, shares and usage limits.
 
 A hub lives in one folder, and its roles are the JupyterHub groups ``vgd-ROLE``. A *space* is a
-headless Jupyter server for one person or group; beside Zero to JupyterHub it is a pod. The hub's
-service (`web_service`) authenticates requests, forwards them to spaces and keeps the shares. It
-runs none of their code. A guest reaches only routes that are declared open to a share, and reports
-are served from a separate origin. Each space enforces its own limits; `web_service.chores`
+headless Jupyter server for one user or group; with Zero to JupyterHub it is a pod. The hub's
+service (`web_service`) authenticates requests, forwards them to spaces and stores the shares. It
+runs no user code. A guest reaches only routes that are declared open to a share, and reports are
+served from a separate origin. Each space enforces its own limits; `web_service.periodic_tasks`
 distributes them, collects the ledgers and runs the ``hub_chore`` part of other features.
 
-- `folder`, `creating`, `address`, `process`, `renewing`: the hub's folder, address and process.
-- `accounts`, `api`: its people, as system accounts and in JupyterHub.
-- `sharing`: shares, and the **permissions that a share grants**, which never exceed the receiver's
-  role. `guests`: which requests these permit. `shares`: the file that stores them.
-  `web_service.asking` and `web_service.gateway` apply them to each request.
-- `spaces`: where a space lives (`spaces.home`), and who may do what in it (`spaces.entry`).
+- `folder`, `scaffold`, `address`, `process`, `rotation`: the hub's folder, address and process.
+- `accounts`, `api`: its users, as system accounts and in JupyterHub.
+- `sharing`: shares, and the **permissions that a share grants**, which never exceed the recipient's
+  role. `guests`: the requests that these permit. `web_service.auth` and `web_service.gateway` apply
+  them to each request, and `web_service.sharing` stores them.
+- `spaces`: a space's location (`spaces.home`) and permissions (`spaces.entry`).
 - `group_files`: the files in a group's space.
-- `usage`: `usage.meter` measures, `usage.rulings` decides, and `usage.service` enforces.
+- `usage`: `usage.meter` measures, `usage.policy` decides, and `usage.service` enforces.
 """
 
 from vgd_kernel.feature import Feature

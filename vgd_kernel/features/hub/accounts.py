@@ -1,4 +1,4 @@
-"""Accounts of this machine, for a hub that runs as root."""
+"""Creates and checks system accounts, for a hub that runs as root."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _NAME = re.compile(r"[a-z_][a-z0-9._-]{0,31}")
 
 
 def spaces_account(name: str) -> Account:
-    """Return the account that runs the spaces of groups; nobody can log in to one that is made.
+    """Return the account that runs group spaces, creating a no-login account if needed.
 
     Raises:
         PlatformError: It cannot be made.
@@ -30,10 +30,10 @@ def spaces_account(name: str) -> Account:
 
 
 def give_account(name: str) -> str:
-    """See to it that a person has an account; return the password of a new one, else nothing.
+    """Ensure that a user has an account; return its password if it is new, or else "".
 
     Raises:
-        PlatformError: The name is that of a system's account, or none can be made.
+        PlatformError: The name belongs to a system account, or creation fails.
     """
     if (account := find_account(name)) is not None:
         if account.user < FIRST_PERSON or not account.home.is_dir():
@@ -51,11 +51,7 @@ def give_account(name: str) -> str:
 
 
 def check_reach(account: Account, folder: Path) -> None:
-    """Try what every server of a person will do: run this Python, and pass to the hub's folder.
-
-    Raises:
-        PlatformError: An account other than root cannot.
-    """
+    """Raise `PlatformError` unless an account can run this Python and enter the folder."""
     program = "import os, sys, vgd_server; sys.exit(0 if os.access(sys.argv[1], os.X_OK) else 3)"
     try:
         command = [sys.executable, "-P", "-c", program, str(folder)]

@@ -1,4 +1,4 @@
-"""Where a JupyterHub listens, according to its configuration.
+"""Derives a JupyterHub's bind URL and public URL from its configuration.
 
 JupyterHub has two ways to say it: ``bind_url``, or ``ip``, ``port`` and ``base_url``. If any of the
 three is set, it rebuilds ``bind_url`` from all three, and the default of ``ip`` is every address.

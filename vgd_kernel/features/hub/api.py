@@ -1,8 +1,8 @@
-"""The people of a running hub, by its REST API.
+"""A JupyterHub REST client that manages users, roles and groups.
 
-A role is a group of the hub (`ROLE_GROUPS`), and no name stands in the configuration. So roles
-change without a restart, also on the hub's admin page or by an identity provider, and a user who
-was deleted does not return with the next start.
+A role is a hub group (`ROLE_GROUPS`), and the configuration lists no usernames. Roles can therefore
+change without a restart, even on the admin page or through an identity provider, and a deleted user
+does not return at the next start.
 """
 
 from __future__ import annotations
@@ -18,18 +18,17 @@ from vgd_kernel.features.hub.spaces.entry import ROLE_GROUPS
 from vgd_kernel.model.errors import PlatformError
 
 ANSWER_S = 60.0
-"""Deleting a user waits for the end of their server."""
+"""Deleting a user waits for their server to stop."""
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A user of the hub.
+    """A hub user.
 
     Attributes:
-        name: By which they log in.
-        roles: Ours.
-        groups: Those that have a space.
-        last_seen: When they last used the hub, in ISO 8601; empty when never.
+        roles: The user's VisualGridDev roles.
+        groups: The user's groups that have a space.
+        last_seen: The last activity, in ISO 8601; empty if there is none.
     """
 
     name: str
@@ -39,10 +38,10 @@ class Member:
 
 
 class HubApi:
-    """Asks a hub on this machine; every method raises a `PlatformError` when it refuses."""
+    """A client for the local hub. Every method raises `PlatformError` on failure."""
 
     def __init__(self, port: int, token: str, base_url: str = "/") -> None:
-        """Take the port of its API, a token that may manage users and groups, and its path."""
+        """Connect with a token that may manage users and groups."""
         self._http = httpx.Client(
             base_url=f"http://127.0.0.1:{port}{base_url}hub/api/",
             headers={"Authorization": f"token {token}"},
@@ -62,7 +61,7 @@ class HubApi:
         return {user["name"]: _member(user) for user in users}
 
     def add(self, name: str) -> Member:
-        """Let somebody log in; the hub may write the name in its own way."""
+        """Add a user; the hub may normalize the name."""
         return _member(self.ask("POST", "users", json={"usernames": [name]})[0])
 
     def remove(self, name: str) -> None:
@@ -72,7 +71,7 @@ class HubApi:
     def assign(
         self, member: Member, roles: Collection[str] | None, groups: Collection[str] | None
     ) -> None:
-        """Let somebody have these roles and groups and no others; None leaves them as they are."""
+        """Replace a user's roles and groups; None leaves them unchanged."""
         before = {*(ROLE_GROUPS[role] for role in member.roles), *member.groups}
         after = {ROLE_GROUPS[role] for role in (member.roles if roles is None else roles)}
         after |= set(member.groups if groups is None else groups)
@@ -85,7 +84,7 @@ class HubApi:
             self.ask("DELETE", path, json={"users": [member.name]})
 
     def ask(self, method: str, path: str, *, harmless: int = 0, **request: Any) -> Any:
-        """Return the hub's answer; the status ``harmless`` is no refusal."""
+        """Send a request and return its JSON; the status ``harmless`` is not an error."""
         try:
             answer = self._http.request(method, path, **request)
             if answer.is_redirect:

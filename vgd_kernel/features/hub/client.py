@@ -1,4 +1,4 @@
-"""The calls of a `Client` about a JupyterHub: spaces, shares, group files, usage and limits."""
+"""`Client` methods for a JupyterHub: spaces, shares, group files, usage and limits."""
 
 from __future__ import annotations
 
@@ -143,7 +143,7 @@ class HubCalls(JobCalls):
 
 
 def read_file(file: Path) -> bytes:
-    """Return a file of this machine that is to go to a group's space.
+    """Read a local file for upload to a group's space.
 
     Raises:
         FlowError: It cannot be read, or is too large.
@@ -163,7 +163,7 @@ def _files_in(named: Path) -> list[Path]:
 
 
 def _beside(path: str, target: Path, file: Path) -> str:
-    """Return where a file must be in the space, to lie from the target's path as it does here."""
+    """Return a file's path in the space, preserving its position relative to the target."""
     way = relative_path(file, target.parent)
     place = posixpath.normpath(posixpath.join(posixpath.dirname(path), way))
     if place.partition("/")[0] != path.partition("/")[0]:

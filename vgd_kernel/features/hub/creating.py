@@ -1,4 +1,4 @@
-"""Makes the folder of a hub."""
+"""Creates a hub's folder for ``vgd hub init``."""
 
 from __future__ import annotations
 
@@ -25,16 +25,16 @@ LAST_PORT = 65535
 def create_hub(
     path: Path, address: str, accounts: Literal["system", "one"], account_of_spaces: str
 ) -> HubFolder:
-    """Write configuration, keys and guide; people and spaces that are in the folder stay.
+    """Write the configuration, keys and guide, preserving existing users and spaces.
 
     Args:
-        path: The folder; it is made.
-        address: Where people reach the hub. Its other ports are the next free ones.
+        path: The folder to create.
+        address: The hub's public address. Its other ports are the next free ones.
         accounts: See `HubSettings.hub_accounts`.
-        account_of_spaces: Runs the spaces of groups with system accounts; it is made.
+        account_of_spaces: The system account to create for group spaces.
 
     Raises:
-        PlatformError: There is a configuration already, or people's servers would not start.
+        PlatformError: A configuration exists already, or users' servers would not start.
     """
     folder = HubFolder(path.resolve())
     settings_file = folder.path / "vgd.toml"

@@ -1,4 +1,4 @@
-"""The folder of a hub. Nothing in it names its own path, so it can be moved and restored.
+"""The layout of a hub's folder. It contains no absolute paths, so it can be moved.
 
 ::
 
@@ -24,29 +24,25 @@ from vgd_kernel.system.files import write_private
 Key = Literal["service-token", "admin-token", "proxy-token", "cookie-secret", "password"]
 
 TOKENS: tuple[Key, ...] = ("service-token", "admin-token", "proxy-token", "cookie-secret")
-"""The keys that no person knows."""
+"""The keys that only programs use."""
 
 SERVICE = "vgd"
 ADMIN_SERVICE = "vgd-hub"
-"""As whom ``vgd hub`` asks the hub and the spaces."""
+"""The identity of ``vgd hub`` in requests to the hub and the spaces."""
 
 HAND_OVER = "hand-over.lock"
-"""While this file lies in the folder of the spaces, a service that ends leaves their workers."""
+"""While this file is in the spaces folder, a stopping service leaves the workers running."""
 
 
 @dataclass(frozen=True, slots=True)
 class HubFolder:
-    """Where a hub has what."""
+    """The paths and keys in a hub's folder."""
 
     path: Path
 
     @classmethod
     def at(cls, path: Path) -> Self:
-        """Return the folder of a hub that was made.
-
-        Raises:
-            PlatformError: It is none, or it is another account's.
-        """
+        """Open a hub's folder; raise `PlatformError` if it is invalid or unreadable."""
         folder = cls(path.resolve())
         if not (folder.config.is_file() and folder.keys.is_dir()):
             raise PlatformError(
@@ -58,7 +54,6 @@ class HubFolder:
 
     @property
     def config(self) -> Path:
-        """What JupyterHub reads."""
         return self.path / "jupyterhub_config.py"
 
     @property
@@ -68,17 +63,17 @@ class HubFolder:
 
     @property
     def database(self) -> Path:
-        """JupyterHub's own."""
+        """JupyterHub's database."""
         return self.path / "jupyterhub.sqlite"
 
     @property
     def run(self) -> Path:
-        """What belongs to the running process, and to no backup."""
+        """Runtime files, which are excluded from backups."""
         return self.path / "run"
 
     @property
     def log(self) -> Path:
-        """Of the hub, the service and people's servers."""
+        """The combined log of the hub, the service and users' servers."""
         return self.run / "hub.log"
 
     def key(self, name: Key) -> str:
@@ -96,7 +91,7 @@ class HubFolder:
             ) from None
 
     def renew(self, name: Key) -> None:
-        """Make a key anew."""
+        """Regenerate a key."""
         text = new_password() if name == "password" else secrets.token_hex(32)
         write_private(self.keys / name, f"{text}\n".encode())
 

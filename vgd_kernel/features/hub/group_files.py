@@ -1,4 +1,4 @@
-"""The files of a group's space, as its members reach them through the API. All of it blocks."""
+"""File access in a group's space, for the REST API. All calls block."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.files import write_atomic
 
 MOST_BYTES = 25_000_000
-"""Of one file; it travels as one JSON text, which each server on its way holds in memory."""
+"""The file size limit. A file is sent as JSON, which each proxy holds in memory."""
 
 MOST_LISTED = 1000
-"""Entries of one folder that are listed; that of the runs has hundreds."""
+"""The limit for a folder listing; the runs folder has hundreds of entries."""
 
 SETTINGS = "vgd.toml"
-"""Says what code may do in the space, and with which passwords: that is the administrator's."""
+"""Holds the space's sandbox settings and passwords, so only the administrator may access it."""
 
 
 class UnknownFileError(FlowError):
@@ -25,11 +25,7 @@ class UnknownFileError(FlowError):
 
 
 def check_size(name: str, size_bytes: int) -> None:
-    """Refuse a file that is too large.
-
-    Raises:
-        FlowError: It is.
-    """
+    """Raise `FlowError` if a file is too large."""
     if size_bytes > MOST_BYTES:
         raise FlowError(
             f"{name} is {size_bytes / 1000000.0:.1f} MB, but files copied to or from a group's "
@@ -65,7 +61,7 @@ class GroupFiles:
         return file.read_bytes()
 
     def write(self, path: str, content: bytes) -> dict[str, Any]:
-        """Replace a file whole, or make it with its folders; return it as `listing` does."""
+        """Create or atomically replace a file, and return its `listing` entry."""
         file = self._place(path)
         check_size(path, len(content))
         try:

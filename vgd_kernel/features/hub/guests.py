@@ -1,12 +1,11 @@
-"""What a guest may ask of a space: somebody who is there only for things shared with them. Pure.
+"""Access rules for guests, who may reach only what a space shares with them. No I/O.
 
-A route is closed to guests unless it says ``@allowed(permission, share=...)``, with one of:
+A route is closed to guests unless it declares ``@allowed(permission, share=...)`` with one of:
 
-- a `Kind`: the request is about the thing that the first parameter of its path names, and gets the
-  permissions that the guest's shares give for that thing (`SharePlan.grants`);
-- ``"any"``: open to every guest; of the lists they get what `shown` leaves;
-- ``"form"``: what the form of a job asks. It names a file, which must be that of a job that the
-  guest may edit.
+- a `Kind`: the first path parameter names an item, and the request gets the permissions that the
+  guest's shares grant for that item (`SharePlan.grants`);
+- ``"any"``: open to every guest, with lists filtered by `shown`;
+- ``"form"``: a request from the job form. It must name the file of a job that the guest may edit.
 """
 
 from __future__ import annotations
@@ -23,10 +22,10 @@ LISTS: Mapping[str, tuple[Kind, str]] = {
     "deployments": ("deployment", "name"),
     "flows": ("flow", "path"),
 }
-"""Paths of lists: the kind of their rows, and the field that names one."""
+"""The list routes, each with the kind of its rows and their identifying field."""
 
 _REVEALING = ("job", "file", "topic")
-"""Triggers that would hand a job what happens elsewhere in the space."""
+"""Triggers that would expose other activity in the space to a job."""
 
 
 class GuestRoutes:
@@ -54,7 +53,7 @@ class GuestRoutes:
         return f"{method} {path}" in self._forms
 
     def thing_of(self, method: str, path: str) -> Thing | None:
-        """Return what a request is about, None unless it is one thing that can be shared."""
+        """Return the shareable item that a request addresses, or None."""
         request = f"{method} {path}"
         if request in self._forms or request in self._open:
             return None
@@ -84,7 +83,7 @@ def shown(grants: Grants, path: str, rows: Iterable[Mapping[str, Any]]) -> list[
 
 
 def overreach(job: Mapping[str, Any], fields: Mapping[str, Any]) -> str:
-    """Return the part of a change by which a job would reach what is not shared; empty: none."""
+    """Return the field by which a job edit would reach unshared items, or ""."""
     if fields.get("target", job["target"]) != job["target"]:
         return "target"
     if _told_flows(fields.get("notify")) - _told_flows(job["notify"]):
@@ -95,6 +94,6 @@ def overreach(job: Mapping[str, Any], fields: Mapping[str, Any]) -> str:
 
 
 def _told_flows(notify: Any) -> set[str]:
-    """Return the nodes of deployments that the notices of a job send messages to."""
+    """Return the deployment nodes that a job's notifications are sent to."""
     rows = (row for row in notify if isinstance(row, Mapping)) if isinstance(notify, list) else ()
     return {to for row in rows if (to := str(row.get("to"))).startswith("flow:")}

@@ -1,7 +1,7 @@
-"""The process of a hub: started in the background, stopped, and restarted under running flows.
+"""Starts, stops and restarts a hub's background process.
 
-For a restart the service ends its spaces and leaves their workers, which go on with the flows
-until the new spaces adopt them. People's servers are left, too, so their kernels live on.
+During a restart, the service stops its spaces but not their workers, which keep running the flows
+until the new spaces adopt them. Users' servers and kernels also keep running.
 """
 
 from __future__ import annotations
@@ -36,11 +36,11 @@ LIMIT_S = 180.0
 PROXY = "configurable-http-proxy"
 
 LOG_LINES = 12
-"""So much of its log is shown of a hub that does not start."""
+"""The number of log lines to show when the hub fails to start."""
 
 
 def jupyter_command(module: str) -> list[str]:
-    """Return what runs ``main`` of a module, 2 s sooner than its own program would."""
+    """Return a command that runs a module's ``main``, 2 s faster than its own script."""
     later = "from vgd_kernel.model.python.iri_grammar import defer_iri_grammar as d; d()"
     return [sys.executable, "-P", "-c", f"{later}; from {module} import main; main()"]
 
@@ -53,14 +53,12 @@ def search_path(environment: Mapping[str, str]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class RunningHub:
-    """What a hub was started with; its settings may say something else by now.
+    """The parameters that a hub was started with; its settings may have changed since.
 
     Attributes:
-        pid: Its process.
-        address: Where people reach it.
-        api_port: Of its own API.
-        service_port: Of the service ``vgd``.
-        base_url: The path below which it serves everything, with a slash at both ends.
+        address: The public URL.
+        service_port: The port of the ``vgd`` service.
+        base_url: The URL prefix, with a slash at both ends.
     """
 
     pid: int
@@ -92,11 +90,7 @@ class HubProcess:
         return None
 
     def require(self) -> RunningHub:
-        """Return the hub.
-
-        Raises:
-            PlatformError: It does not run.
-        """
+        """Return the running hub, or raise `PlatformError`."""
         if (hub := self.running()) is None:
             raise PlatformError(
                 f"The hub in {self._folder.path} is not running. Run: vgd hub start"
@@ -105,7 +99,7 @@ class HubProcess:
 
     @contextlib.contextmanager
     def api(self) -> Iterator[HubApi]:
-        """Give the API of the running hub; raises as `require` does."""
+        """Yield an API client for the running hub; raises as `require` does."""
         hub, token = self.require(), self._folder.key("admin-token")
         with contextlib.closing(HubApi(hub.api_port, token, hub.base_url)) as api:
             yield api
@@ -143,7 +137,7 @@ class HubProcess:
         raise PlatformError(f"The hub did not start. End of {self._folder.log}:\n{end}")
 
     def stop(self) -> None:
-        """Stop it with people's servers, spaces and workers; harmless when it does not run."""
+        """Stop the hub, if it is running, with users' servers, spaces and workers."""
         if (hub := self.running()) is not None:
             self._hand_over.unlink(missing_ok=True)
             psutil.Process(hub.pid).terminate()
@@ -151,7 +145,7 @@ class HubProcess:
         self._end_leftovers()
 
     def hand_over(self) -> None:
-        """Stop it, and leave workers and people's servers to the next one; see `stop`."""
+        """Stop the hub, but leave workers and users' servers running for the next one."""
         if self.running() is not None:
             self._hand_over.touch()
             with self.api() as api:
@@ -166,7 +160,7 @@ class HubProcess:
             )
 
     def _end_leftovers(self) -> None:
-        """End the service and the proxy of a hub that was killed: they hold its ports."""
+        """Stop the service and proxy of a killed hub, which still hold its ports."""
         for process in psutil.process_iter(["cmdline", "cwd"]):
             words = " ".join(process.info["cmdline"] or ())
             is_ours = words.endswith("-m vgd_server.hub") or f"{PROXY} --ip" in words
@@ -221,7 +215,7 @@ def read_configuration(folder: HubFolder) -> Mapping[str, Any]:
 
 
 def wait_for(claim: Callable[[], bool], limit_s: float = LIMIT_S) -> bool:
-    """Ask until a claim about other processes holds; False when the time has passed."""
+    """Poll until a condition holds; return False on timeout."""
     until_s = time.monotonic() + limit_s
     while not claim():
         if time.monotonic() > until_s:
@@ -231,7 +225,7 @@ def wait_for(claim: Callable[[], bool], limit_s: float = LIMIT_S) -> bool:
 
 
 def _serves(api: HubApi) -> bool:
-    """Tell whether the proxy leads to the service, which is the last thing that a hub sees to."""
+    """Return whether the proxy routes to the service, the last step of a hub's startup."""
     try:
         return any(route.endswith(f"/services/{SERVICE}/") for route in api.ask("GET", "proxy"))
     except PlatformError:

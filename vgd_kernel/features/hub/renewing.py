@@ -1,4 +1,4 @@
-"""Around a restart of a hub: its workers and tokens are made anew."""
+"""Replaces workers and rotates tokens when a hub restarts."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.client import Client
 
 MOVE_S = 30.0
-"""Time for the copies of a drained worker to move; those that fit no other worker never do."""
+"""The time for a drained worker's replicas to move; those that fit no other worker never do."""
 
 
 def workers_in(root: Path) -> list[psutil.Process]:
-    """Return the processes of the own workers of the space that has this folder."""
+    """Return the embedded worker processes of the space in a folder."""
     return [
         process
         for process in psutil.process_iter(["cmdline", "cwd"])
@@ -29,17 +29,13 @@ def workers_in(root: Path) -> list[psutil.Process]:
 
 
 def renew_workers(space: Client, old: list[psutil.Process]) -> Iterator[str]:
-    """Replace workers of a space one after the other, and yield their names.
+    """Replace a space's ``old`` workers one at a time, and yield their names.
 
-    Each is emptied first, so its flows move with their state. What fits no other worker stands
-    still until the replacement is there.
-
-    Args:
-        space: Its client.
-        old: The workers from before the restart.
+    Each is drained first, so its flows move with their state. A flow that fits no other worker is
+    down until the replacement starts.
 
     Raises:
-        VgdError: A replacement does not come, or the space does not answer.
+        VgdError: A replacement does not start, or the space does not respond.
     """
 
     def are_adopted() -> bool:
@@ -48,7 +44,7 @@ def renew_workers(space: Client, old: list[psutil.Process]) -> Iterator[str]:
 
     if not old:
         return
-    wait_for(are_adopted, MOVE_S)  # those of another protocol never are, and end by themselves
+    wait_for(are_adopted, MOVE_S)  # workers with another protocol version exit instead
     processes = {each.pid: each for each in old}
     for worker in space.workers():
         if worker["embedded"] and worker["pid"] in processes:
@@ -96,7 +92,7 @@ def await_joining(space: Client, port: int) -> str:
 
 
 def rotate_tokens(folder: HubFolder, database: str) -> None:
-    """Make the tokens and the secret of cookies anew, while the hub is stopped.
+    """Regenerate the tokens and the cookie secret while the hub is stopped.
 
     JupyterHub never forgets a token that its configuration has named once, and its API cannot
     revoke those of services. So they are deleted in its database.

@@ -1,4 +1,4 @@
-"""Settings of a hub: where it listens, what its spaces are told, and what a lost role means."""
+"""Hub settings: addresses, variables for spaces, and the handling of revoked roles."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ class HubSettings(BaseModel):
         return {name: value.replace("{space}", space) for name, value in variables.items()}
 
     def listening_spaces(self) -> list[str]:
-        """Return the spaces that wait for workers of other machines, and so never rest."""
+        """Return the spaces that accept remote workers, and so are never stopped when idle."""
         return [
             name
             for name, variables in self.space_variables.items()

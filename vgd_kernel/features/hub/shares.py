@@ -15,11 +15,11 @@ from vgd_kernel.system.files import write_private
 FILE = "shares.json"
 
 MOST_IN_A_SPACE = 1000
-"""The file is written whole, and every request of a guest goes through the list."""
+"""Every change rewrites the file, and every guest request scans the list."""
 
 
 class Shares:
-    """Keeps the shares in memory, and on disk before a change counts. Changes block."""
+    """Stores shares in a file that no space can write. Changes block until they are on disk."""
 
     def __init__(self, folder: Path) -> None:
         """Read those of a service's folder.
@@ -45,7 +45,7 @@ class Shares:
         return self._all
 
     def put(self, share: Share) -> Share | None:
-        """Keep a share; return the one of the same thing and receiver that it replaces.
+        """Store a share, and return the one for the same item and recipient that it replaces.
 
         Raises:
             FlowError: The space has too many.

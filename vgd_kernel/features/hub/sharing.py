@@ -1,7 +1,7 @@
-"""Shares: one thing of a space, opened to a person or a group of the hub.
+"""Shares, which give a hub user or group access to one item in a space.
 
-A share never gives more than the receiver's role has, so an administrator's word stands. Nobody who
-was given something can delete it or share it on.
+A share never grants more than the recipient's role allows. A recipient cannot delete the item or
+share it further.
 """
 
 from __future__ import annotations
@@ -23,19 +23,18 @@ Thing = tuple[Kind, str]
 """A kind and a name: the id of a job (for its report, too), a deployment's name, a flow's path."""
 
 Grants = dict[Thing, frozenset[str]]
-"""Permissions that hold for one thing each."""
+"""Permissions by item."""
 
 _ACTIONS = {"look": ("read",), "run": ("read", "run"), "edit": ("read", "run", "change")}
 
 
 class SharePlan(BaseModel):
-    """What somebody asks to be shared.
+    """A request to share an item.
 
     Attributes:
-        kind: Of the thing.
         name: See `Thing`.
-        to: A user's name, or ``@`` and a group's.
-        may: What they may do with it.
+        to: A username or ``@GROUP``.
+        may: The access level.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
@@ -46,10 +45,10 @@ class SharePlan(BaseModel):
     may: Level = "look"
 
     def grants(self) -> Grants:
-        """Return what it allows.
+        """Return the permissions that the share grants.
 
-        Who may look at a report sees nothing else of its job; running and editing a report is
-        running and editing the job. A flow runs as the deployment that has its name.
+        Viewing a report reveals nothing else about its job, but running or editing it applies to
+        the job. A flow runs as the deployment with the same name.
         """
         if self.kind == "deployment":
             return {("deployment", self.name): _permissions("deployments", self.may)}
@@ -69,18 +68,18 @@ class SharePlan(BaseModel):
         return _deployment_of(self.name)
 
     def permissions(self) -> frozenset[str]:
-        """Return all permissions that it gives, for whichever thing."""
+        """Return the union of the share's permissions for all items."""
         return frozenset[str]().union(*self.grants().values())
 
     def level_within(self, role: frozenset[str]) -> Level:
-        """Return what is left of its level for somebody whose roles give these permissions."""
+        """Return the effective access level for a user with the permissions ``role``."""
         left = self.permissions() & role
         plans = (self.model_copy(update={"may": level}) for level in LEVELS)
         return next(plan.may for plan in plans if plan.permissions() & role == left)
 
 
 class Share(SharePlan):
-    """A share as it is kept.
+    """A stored share.
 
     Attributes:
         id: Unique, 16 hex digits.
@@ -115,12 +114,12 @@ class Share(SharePlan):
         return self.model_copy(update={"name": path, "title": path, "deployment": deployment})
 
     def is_for(self, username: str, groups: Collection[str]) -> bool:
-        """Tell whether somebody receives it; a user who is called ``@plant`` is not that group."""
+        """Return whether a user is a recipient; a user named ``@plant`` is not that group."""
         return self.to[1:] in groups if self.to.startswith("@") else self.to == username
 
 
 def granted_by(shares: Iterable[SharePlan], role: frozenset[str]) -> Grants:
-    """Return what some shares allow somebody whose roles give these permissions."""
+    """Return the grants of some shares, limited to the permissions ``role``."""
     grants: Grants = {}
     for share in shares:
         for thing, permissions in share.grants().items():

@@ -1,4 +1,4 @@
-"""Lists of names that the service keeps in the folder of the spaces."""
+"""The lists of running and known spaces that the hub's service stores."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ RUNNING = "running.json"
 """The spaces that start with the service."""
 
 KNOWN = "known.json"
-"""All that have ever run: one that rests is locked, too, when its owner leaves."""
+"""All spaces that have ever run, so that idle ones are also locked when their owner leaves."""
 
 logger = logging.getLogger(__name__)
 
@@ -27,7 +27,7 @@ def read_names(file: Path) -> list[str]:
 
 
 def write_names(file: Path, names: Iterable[str]) -> None:
-    """Replace a list; the log tells when that fails."""
+    """Replace a list, and log any failure."""
     try:
         write_private(file, json.dumps(sorted(names)).encode())
     except OSError as error:

@@ -1,4 +1,4 @@
-"""Reads and writes objects of one namespace, and waits when the API server asks for that."""
+"""An asynchronous Kubernetes API client for one namespace, with retries and backoff."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ class KubernetesError(PeerError):
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """Where the API server is, and who we are there."""
+    """The API server's address and credentials."""
 
     url: str
     namespace: str
@@ -116,11 +116,9 @@ class KubernetesApi:
         )
 
     async def __aenter__(self) -> Self:
-        """Return the client."""
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        """Close its connections."""
         await self._http.aclose()
 
     async def get(self, kind: str, name: str) -> Json | None:

@@ -1,4 +1,4 @@
-"""``vgd audit``: who changed what, and whether the log is as it was written."""
+"""``vgd audit``: show who changed what, and verify the audit log."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def run(arguments: argparse.Namespace) -> int:
     """Print the entries; 1 when one was changed or is missing."""
     filters = {name: value for name in FILTERS if (value := getattr(arguments, name))}
     if not (arguments.hub or arguments.file):
-        filters.pop("space", None)  # it says whose log is meant
+        filters.pop("space", None)  # it selects the log instead
     question = Question.of(filters, time.time())
     is_export = arguments.json and not filters
     rows, broken = _export(arguments) if is_export else _changes(arguments, filters, question)
@@ -100,7 +100,7 @@ def _changes(
     if (entries := _in_a_file(arguments)) is not None:
         outcome = answer(entries, question, most=len(entries))
     else:
-        # as seconds: the words mean the time where they are typed
+        # Send seconds, because the phrases refer to the client's time zone.
         times = {"since": question.begin, "until": question.end}
         query = {name: f"{max(at, 1e8):.6f}" for name, at in times.items() if math.isfinite(at)}
         query |= {name: filters[name] for name in ("who", "thing", "space") if name in filters}

@@ -1,4 +1,4 @@
-"""What ``vgd backup`` and ``vgd restore`` share: places by the settings, progress, results."""
+"""Helpers for ``vgd backup`` and ``vgd restore``: locations, progress and summaries."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 def places_of(folder: Path, settings: Settings, state: Path | None = None) -> Places:
-    """Return where a server of a folder has its things; ``state`` goes before the settings."""
+    """Return the data locations of a folder's server; ``state`` overrides the settings."""
     from vgd_kernel.features.backup.contents import Places
 
     def place(path: Path) -> Path:
@@ -51,11 +51,7 @@ def places_of(folder: Path, settings: Settings, state: Path | None = None) -> Pl
 
 
 def needed_hub(folder: Path) -> HubNote:
-    """Return the hub whose folder this is.
-
-    Raises:
-        PlatformError: It is none's.
-    """
+    """Return the hub in a folder; raise `PlatformError` if there is none."""
     if (note := hub_in(folder)) is None:
         raise PlatformError(
             f"No hub has run in {folder}. Change to the folder where JupyterHub runs with the vgd "
@@ -80,7 +76,7 @@ def typed_passphrase(prompt: str = "Passphrase: ") -> str:
 
 @contextlib.contextmanager
 def working(text: str, arguments: argparse.Namespace) -> Iterator[Tell]:
-    """Show progress; a request to end is taken as Ctrl+C, so that the work cleans up."""
+    """Show progress, and treat SIGTERM like Ctrl+C so that the operation cleans up."""
     if arguments.own_process:
         treat_termination_as_interrupt()
     try:
@@ -92,7 +88,7 @@ def working(text: str, arguments: argparse.Namespace) -> Iterator[Tell]:
 
 
 def print_summary(summary: Summary, text: str, *, as_json: bool) -> None:
-    """Print what came of it, after its warnings."""
+    """Print the warnings and the result."""
     if as_json:
         print(json.dumps(summary.to_json()))
         return

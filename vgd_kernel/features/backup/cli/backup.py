@@ -1,4 +1,4 @@
-"""``vgd backup``: one archive of a folder, a space or a hub, now or by the clock."""
+"""``vgd backup``: archive a folder, a space or a hub, now or on a schedule."""
 
 from __future__ import annotations
 
@@ -129,7 +129,7 @@ def _now(contents: Contents, arguments: argparse.Namespace) -> int:
         passphrase = archives.typed_passphrase()
         if archives.typed_passphrase("Repeat passphrase: ") != passphrase:
             raise PlatformError("The passphrases do not match. Try again.")
-    # not into the folder of a space: that is its owner's
+    # not in the space's folder, which belongs to its owner
     to = Path(arguments.to or (arguments.folder or Path()) / "backups").expanduser().resolve()
     with archives.working("backup", arguments) as tell:
         summary = write_backup(
@@ -146,7 +146,7 @@ def _now(contents: Contents, arguments: argparse.Namespace) -> int:
 
 
 def _order(seen: Callable[[Path], str] | None, arguments: argparse.Namespace) -> BackupOrder:
-    """Return the options for another process, with paths as it sees them; None: as typed."""
+    """Return options for another process; ``seen`` maps paths to that process's view."""
     from vgd_kernel.features.backup.sealing import check_passphrase, read_passphrase
 
     if arguments.passphrase or arguments.state:
@@ -158,7 +158,7 @@ def _order(seen: Callable[[Path], str] | None, arguments: argparse.Namespace) ->
     def from_there(text: str) -> str:
         return seen(Path(text).expanduser().resolve()) if text and seen else text
 
-    if arguments.passphrase_file and seen is not None:  # better now than at night
+    if arguments.passphrase_file and seen is not None:  # fail now, not on schedule
         check_passphrase(read_passphrase(Path(arguments.passphrase_file).expanduser()))
     return BackupOrder(
         to=from_there(arguments.to),
@@ -173,7 +173,7 @@ def _from_folder(folder: Path, path: Path) -> str:
 
 
 def _plan(hub: HubNote, arguments: argparse.Namespace) -> int:
-    """Have the service of a hub back it up by the clock."""
+    """Schedule backups in the hub's service."""
     from vgd_kernel.features.backup.plans import HubPlan, write_plan
     from vgd_kernel.services.local_zone import local_zone
 
@@ -227,10 +227,10 @@ def _job_of(client: Client) -> dict[str, Any] | None:
 
 
 def _put_job(client: Client, order: BackupOrder, **fields: Any) -> dict[str, Any]:
-    """Save the flow of the backup, and make its job or change that."""
+    """Save the backup flow, and create or update its job."""
     from vgd_kernel.features.backup.plans import FLOW_FILE, JOB, backup_flow
 
-    # now, and not each night in place of a backup that worked
+    # Validate now, before replacing a working backup with one that fails every night.
     for problem in client.check_flow(backup_flow(order), as_job=True):
         if problem["severity"] == "error":
             expected = f"; expected {problem['expected']}" if problem["expected"] else ""

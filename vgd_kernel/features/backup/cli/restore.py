@@ -1,4 +1,4 @@
-"""``vgd restore``: an archive of ``vgd backup`` becomes a folder, a space or a hub again."""
+"""``vgd restore``: restore a folder, a space or a hub from a backup archive."""
 
 from __future__ import annotations
 
@@ -128,7 +128,7 @@ def _put_back(
     arguments: argparse.Namespace,
     owner: Account | None = None,
 ) -> Summary:
-    """Restore, and first print what that does to deployments; JSON has it among the warnings."""
+    """Report the effect on deployments (as warnings with ``--json``), and restore."""
     from vgd_kernel.features.backup.restoring import restore
 
     notes: list[str] = []
@@ -151,7 +151,7 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> Summary:
         return _as_space(archive, folder, arguments)
     places, notes = _places(folder, manifest, arguments.state)
     moves = dict(arguments.move)
-    if manifest.kind == "hub":  # its spaces may lie in the state of its account
+    if manifest.kind == "hub":  # its spaces may be in its account's state folder
         moves = {
             Path(p.path): places.account for p in manifest.parts if p.name == "account"
         } | moves
@@ -179,7 +179,7 @@ def _misplaced_homes(targets: list[Target]) -> list[str]:
 
 
 def _places(folder: Path, manifest: Manifest, state: Path | None) -> tuple[Places, list[str]]:
-    """Return where a server in the restored folder will look, and what to tell it if not."""
+    """Return the restored server's data locations, and notes on how to start it."""
     variable = whole_environment().get("VGD_STATE_DIR")
     if state is None and variable:
         state = Path(variable).expanduser()
@@ -198,7 +198,7 @@ def _places(folder: Path, manifest: Manifest, state: Path | None) -> tuple[Place
 
 
 def _correct_hub(folder: Path, moves: dict[Path, Path]) -> list[str]:
-    """Have the hub's note follow its spaces; name what still has the paths of before."""
+    """Update the paths in the hub's note, and list files that still use old paths."""
     from vgd_kernel.features.backup.targets import moved
     from vgd_kernel.features.hub.spaces.hub_note import read_note, write_note
 
@@ -241,6 +241,6 @@ def _as_space(archive: Archive, folder: Path, arguments: argparse.Namespace) -> 
     summary = _put_back(archive, targets, arguments, home.account)
     if arguments.dry_run:
         return summary
-    for name in (KNOWN, RUNNING):  # its jobs go on with the hub, although nobody opens it
+    for name in (KNOWN, RUNNING):  # so that its jobs start with the hub
         write_names(hub.spaces / name, {*read_names(hub.spaces / name), arguments.space})
     return summary

@@ -1,4 +1,4 @@
-"""The backup node: what ``vgd backup`` does, for every message."""
+"""The backup node, which runs ``vgd backup`` for every message."""
 
 from __future__ import annotations
 
@@ -57,13 +57,12 @@ class Backup(Node):
     )
 
     def oversteps(self, policy: Policy) -> str:
-        """Say how it reaches past a sandbox; a policy without paths allows its own archive."""
+        """Describe a sandbox violation; a policy without paths allows the default archive."""
         if policy.read or policy.write:
             return "reads the server's whole folder and removes old archives"
         return "uses files on the machine" if self.to or self.passphrase_file else ""
 
     def start(self, ctx: Context) -> Receive:
-        """Return the handler."""
         backups = ctx.service(Backups)  # type: ignore[type-abstract]  # asked for by protocol
         locate = folder_of(ctx.service).locate
         order = BackupOrder(

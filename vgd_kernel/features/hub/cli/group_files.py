@@ -40,7 +40,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it."""
     from vgd_kernel.features.hub.client import read_file  # brings an HTTP client
 
     with server() as client:

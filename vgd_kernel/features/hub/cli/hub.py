@@ -1,4 +1,4 @@
-"""``vgd hub``: make a JupyterHub with VisualGridDev in a folder, and run it."""
+"""``vgd hub``: create and run a JupyterHub with VisualGridDev."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.verb == "init":
         return _init(arguments)
     folder = HubFolder.at(arguments.folder)
-    with contextlib.chdir(folder.path):  # the paths of its settings begin there
+    with contextlib.chdir(folder.path):  # paths in its settings are relative to it
         settings = read_settings(folder.path)
         process = HubProcess(
             folder, settings[HubSettings], spaces_folder(settings), whole_environment()
@@ -181,7 +181,7 @@ def _start(
     old: dict[str, list[psutil.Process]],
     arguments: argparse.Namespace,
 ) -> None:
-    """Start the hub, wait for the spaces that take workers in, and replace old workers."""
+    """Start the hub, wait for spaces that accept remote workers, and replace old workers."""
     from vgd_kernel.features.hub.renewing import await_joining, renew_workers
     from vgd_kernel.services.client import Client
     from vgd_kernel.settings import read_settings
@@ -228,7 +228,7 @@ def _run_as_space(name: str, words: list[str], settings: Settings) -> int:
     if not words:
         raise PlatformError(f"No command was given. For example: vgd hub exec {name} vgd ps")
     home = home_of(name, settings[SpaceSettings], spaces_folder(settings))
-    own = process_environment()  # ours may hold what the space's people must not see
+    own = process_environment()  # may hold secrets that the space must not see
     variables: dict[str, str] = {key: own[key] for key in ("LANG", "TERM", "TZ") if key in own}
     variables["PATH"] = search_path(own)
     variables |= without_credentials(settings[HubSettings].variables_of(name), home.root)

@@ -11,7 +11,7 @@ from vgd_kernel.settings import read_settings
 
 
 def hub_in(folder: Path) -> HubNote | None:
-    """Return the hub whose folder this is, None when it is none's."""
+    """Return the hub in a folder, or None."""
     if (note := read_note(folder)) is not None:
         return note
     spaces = read_settings(folder)[SpaceSettings]
@@ -22,5 +22,5 @@ def hub_in(folder: Path) -> HubNote | None:
 
 
 def local_hub(arguments: argparse.Namespace) -> HubNote | None:
-    """Return the hub of the present folder, if the whole hub is meant."""
+    """Return the hub in the current folder if ``--hub`` was passed."""
     return hub_in(Path.cwd()) if arguments.hub else None

@@ -1,4 +1,4 @@
-"""``vgd hub user list|add|set|rm``: who may log in, with which roles and in which groups."""
+"""``vgd hub user list|add|set|rm``: manage a hub's users, roles and groups."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 NONE = "none"
 
 _NAME = re.compile(r"(?!vgd(-|$))(?!.*\.(json|jsonl|lock)$)\w[\w.+@-]{0,127}")
-"""Of users and groups: each has a space, and ``vgd-…`` are the roles and the services."""
+"""A valid user or group name. Each has a space, and ``vgd-…`` is reserved."""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(
     arguments: argparse.Namespace, folder: HubFolder, settings: Settings, process: HubProcess
 ) -> int:
-    """Do it, note it in the audit log of the hub, and print who there is then."""
+    """Run the verb, record it in the hub's audit log, and print the users."""
     from vgd_kernel.features.audit.log import AuditLog
     from vgd_kernel.features.hub.spaces.folder import spaces_folder
 
@@ -88,7 +88,7 @@ def _change(
     settings: Settings,
     address: str,
 ) -> dict[str, str]:
-    """Add, change or remove somebody, and return what the administrator must know then."""
+    """Add, change or remove a user, and return a message for the administrator."""
     from vgd_kernel.features.hub.accounts import give_account
     from vgd_kernel.features.hub.process import wait_for
     from vgd_kernel.features.hub.space_lists import KNOWN, read_names

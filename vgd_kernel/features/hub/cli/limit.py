@@ -1,4 +1,4 @@
-"""``vgd limit list|set|rm``: the most that a person, a group or a flow may use."""
+"""``vgd limit list|set|rm``: manage the resource limits of users, groups and flows."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it, and print the limits that there are then."""
+    """Run the verb, and print the resulting limits."""
     texts = {name: text for name in RESOURCES if (text := getattr(arguments, name, None))}
     fields = {name: None if text.lower() == "none" else text for name, text in texts.items()}
     if arguments.verb == "set" and not fields:
@@ -94,7 +94,7 @@ def run(arguments: argparse.Namespace) -> int:
 def _ask(
     arguments: argparse.Namespace, fields: dict[str, Any]
 ) -> tuple[dict[str, Any], list[str] | None]:
-    """Return the limits afterwards, and for a limit that was set the names that there are."""
+    """Run the verb on a server; return the limits and, after ``set``, the known names."""
     names = None
     with client_of(arguments) as client:
         if arguments.verb == "rm":

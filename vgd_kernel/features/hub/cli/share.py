@@ -1,4 +1,4 @@
-"""``vgd share``: open a report, job, deployment or flow to people and groups of the hub."""
+"""``vgd share``: share a report, job, deployment or flow with hub users and groups."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _add(client: Client, arguments: argparse.Namespace) -> list[dict[str, Any]]:
-    """Share with each in turn; when one is refused, say who has got it before."""
+    """Share with each recipient; on failure, report those that already succeeded."""
     name = _name(client, arguments)
     shares: list[dict[str, Any]] = []
     for to in arguments.to:
@@ -93,7 +93,7 @@ def _add(client: Client, arguments: argparse.Namespace) -> list[dict[str, Any]]:
 
 
 def _name(client: Client, arguments: argparse.Namespace) -> str:
-    """Return the name of the thing as the space knows it: a flow by its path below the root."""
+    """Return the item's name in the space; for a flow, its path relative to the root."""
     file = Path(arguments.name)
     if arguments.kind == "flow" and not arguments.space and file.is_file():
         return path_on_server(file.resolve(), client.url)

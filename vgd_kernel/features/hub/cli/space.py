@@ -33,7 +33,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Do it, and print what is locked then."""
+    """Run the verb, and print the locked spaces."""
     from vgd_kernel.features.hub.spaces.folder import spaces_folder
     from vgd_kernel.features.hub.spaces.locks import SpaceLocks
     from vgd_kernel.settings import read_settings

@@ -1,4 +1,4 @@
-"""``vgd usage``: what spaces and flows use now beside their limits, and what they have used."""
+"""``vgd usage``: show the current and past resource usage of spaces and flows."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Print the table, and below it what limits have done."""
+    """Print the usage table, followed by the actions that limits caused."""
     from vgd_kernel.features.hub.usage import views
     from vgd_kernel.features.hub.usage.of_hub import HubUsage
 

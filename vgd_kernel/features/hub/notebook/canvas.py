@@ -1,4 +1,4 @@
-"""What the canvas in a notebook asks about the spaces of a JupyterHub."""
+"""Answers the notebook canvas's requests about JupyterHub spaces."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a deployment gains in a JupyterHub: it can be shared."""
+"""Adds sharing methods to `Deployment`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a flow gains in a JupyterHub: its file can be shared."""
+"""Adds sharing methods to `Flow`."""
 
 from __future__ import annotations
 

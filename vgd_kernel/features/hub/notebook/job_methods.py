@@ -1,4 +1,4 @@
-"""What a job gains in a JupyterHub: it and its report can be shared."""
+"""Adds methods to `Job` that share a job or its report."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What people of a hub share with each other, as Python sees it."""
+"""Notebook functions that list a hub user's shares."""
 
 from __future__ import annotations
 

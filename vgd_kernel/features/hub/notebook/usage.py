@@ -1,4 +1,4 @@
-"""What spaces and flows use, in a notebook."""
+"""The notebook API for the resource usage of spaces and flows."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The files of a group's space: it has no JupyterLab of its own to put them there."""
+"""REST routes for the files of a group's space, which has no JupyterLab."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class FileBody(Body):
 
 class _Handler(VGDHandler):
     def files(self) -> GroupFiles:
-        """Return the files of the group; those of a person hold more than flows and jobs need."""
+        """Return the group's files. Personal spaces are refused: they hold private files."""
         if not person_of(self).space.startswith(GROUP):
             raise FlowError(
                 "This is not a group's space. Specify one with --space, such as @plant, in a "
@@ -50,7 +50,7 @@ class FileHandler(_Handler):
 
     @allowed("flows:read")
     async def get(self, path: str) -> None:
-        """Return a file; a backup holds the secrets, which who may add jobs can read anyway."""
+        """Return a file. A backup holds secrets, so it requires ``jobs:change``."""
         if ".vgd.tar.gz" in path.lower() and not await has_permission(self, "jobs:change"):
             raise web.HTTPError(403, refusal("jobs:change"))
         content = await asyncio.to_thread(self.files().read, path)

@@ -1,7 +1,6 @@
-"""Shares and spaces. A hub's service answers these (`web_service.share_routes`).
+"""Fallback routes for shares and spaces on a server outside a hub, where sharing is off.
 
-A server in a hub hands them on. Elsewhere everybody sees all that their role allows, and there is
-nobody to share with.
+In a hub, the server forwards these requests to the service (`web_service.share_routes`).
 """
 
 from __future__ import annotations

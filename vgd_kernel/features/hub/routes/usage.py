@@ -1,4 +1,4 @@
-"""What a server uses, and its limits."""
+"""REST routes for a server's resource usage and limits."""
 
 from __future__ import annotations
 
@@ -17,17 +17,13 @@ from vgd_kernel.features.hub.usage.service import Usage
 
 
 class LimitFields(Body):
-    """Limits by resource; their file checks them, so that every surface says the same."""
+    """Limits by resource. `LimitFile` validates them, so that all errors are the same."""
 
     model_config = ConfigDict(extra="allow")
 
 
 def span_of(handler: web.RequestHandler) -> tuple[float, float]:
-    """Return the time that the query of a request asks about.
-
-    Raises:
-        FlowError: Its words mean none.
-    """
+    """Parse a request's time range; raise `FlowError` if a phrase is invalid."""
     words = {name: handler.get_query_argument(name, "") for name in ("since", "until", "during")}
     return bounds(time.time(), **(words if any(words.values()) else {"during": "30 days"}))
 
@@ -57,7 +53,7 @@ class LimitHandler(VGDHandler):
 
     @allowed("workers:change")
     async def put(self, name: str) -> None:
-        """Set or lift limits of a flow, or of all together; those that are not named stay."""
+        """Set or remove limits of a flow or of the total; other limits are unchanged."""
         fields = self.body(LimitFields).model_extra or {}
         usage = (await self.platform())[Usage]
         before, after = await asyncio.to_thread(usage.file.set, name, fields)

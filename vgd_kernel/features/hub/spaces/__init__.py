@@ -1,4 +1,4 @@
-"""Spaces: the platform of a person or a group, beside those of others."""
+"""Spaces: a separate platform for each hub user and group."""
 
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.entry import SHARED, permissions_in

@@ -1,4 +1,4 @@
-"""Who may do what in which space."""
+"""A user's permissions in a space."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from collections.abc import Collection
 from vgd_kernel.model.rights import ROLES
 
 GROUP = "@"
-"""Begin of the name of a group's space: ``@plant``."""
+"""The prefix of a group space's name: ``@plant``."""
 
 SHARED = "@shared"
-"""The catalogue: everybody may look at it, the group ``shared`` keeps it."""
+"""The catalog, which everyone can view and the group ``shared`` maintains."""
 
 ROLE_GROUPS = {role: f"vgd-{role}" for role in ROLES}
 """The groups of a hub that stand for a role; they have no space."""

@@ -9,6 +9,6 @@ from vgd_kernel.settings import Settings, user_state_folder
 
 
 def spaces_folder(settings: Settings) -> Path:
-    """Return the folder of the spaces that a service keeps for people without an account."""
+    """Return the folder for spaces whose owners have no system account."""
     folder = settings[SpaceSettings].spaces_dir
     return user_state_folder() / "spaces" if folder is None else folder.expanduser().resolve()

@@ -1,8 +1,8 @@
-"""Where a space lies, and whose its process is.
+"""Resolves the folders of a space and the account that runs it.
 
-The space of somebody who has an account on this machine is run by that account, in its home, with
-its state folder: the same that a Jupyter server of theirs would have. Only root can do that.
-Everybody else has a folder of the service.
+If the service runs as root, a user with a system account gets a space that runs under that account,
+with the same home and state folder as their Jupyter server. All other spaces are in the service's
+folder.
 """
 
 from __future__ import annotations
@@ -19,22 +19,15 @@ from vgd_kernel.system import posix
 from vgd_kernel.system.host import is_root
 
 FIRST_PERSON = 1000
-"""Lowest user id of people; those below are the system's, and no user of a hub becomes one."""
+"""The lowest UID of regular users. A hub user is never mapped to a lower, system UID."""
 
 _NAME = re.compile(r"(?!.*\.(json|jsonl|lock)$)@?\w[\w .:+@-]*")
-"""What can be a folder beside the service's own files: ``ada@plant.org``, ``@lab:sensors``."""
+"""Names that are safe as a folder beside the service's files: ``ada@plant.org``, ``@lab:x``."""
 
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """An account of this machine.
-
-    Attributes:
-        name: Of the account.
-        user: Its number.
-        group: Number of its first group.
-        home: Its folder; that of the space where several spaces are run by the account.
-    """
+    """A system account. If it runs several spaces, ``home`` is the space's folder."""
 
     name: str
     user: int
@@ -47,18 +40,18 @@ class Account:
         return {"user": self.user, "group": self.group, "extra_groups": groups}
 
     def variables(self) -> dict[str, str]:
-        """Return the variables that tell a process whose it is."""
+        """Return the account's ``HOME``, ``USER`` and ``LOGNAME`` variables."""
         return {"HOME": str(self.home), "USER": self.name, "LOGNAME": self.name}
 
 
 @dataclass(frozen=True, slots=True)
 class SpaceHome:
-    """Where and as whom a space runs.
+    """The folders and account of a space.
 
     Attributes:
-        root: Folder of its notebooks and flows.
-        state: Its state folder; the one of its account when empty.
-        account: Who runs it; None: whoever runs this process.
+        root: The folder of its notebooks and flows.
+        state: Its state folder; empty for the account's default.
+        account: The account that runs it; None for the current one.
     """
 
     root: Path
@@ -67,15 +60,10 @@ class SpaceHome:
 
 
 def home_of(name: str, settings: SpaceSettings, folder: Path) -> SpaceHome:
-    """Return where a space is; folders of the service are made.
-
-    Args:
-        name: Of the space.
-        settings: See there.
-        folder: For spaces of the service.
+    """Return a space's location, creating its directories in ``folder`` if they belong there.
 
     Raises:
-        PlatformError: The name is none, or the space would run as root without being told to.
+        PlatformError: The name is invalid, or the space would run as root by accident.
     """
     if not _NAME.fullmatch(name):
         raise PlatformError(

@@ -1,7 +1,7 @@
-"""What the service notes in the folder of its hub, for commands that are run there.
+"""``vgd-hub.json``, which tells commands in a hub's folder where the spaces are.
 
-The service may have its settings from the hub's configuration, which only JupyterHub can read.
-Paths below the folder are noted relative to it, so the note moves with the hub.
+The service writes it, because its settings may come from a configuration that only JupyterHub can
+read. Paths inside the folder are stored as relative paths, so the hub can be moved.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ SERVICE_LOCK = "service.lock"
 
 @dataclass(frozen=True, slots=True)
 class HubNote:
-    """Where a hub has its spaces.
+    """The locations of a hub and its spaces.
 
     Attributes:
         folder: In which JupyterHub runs.

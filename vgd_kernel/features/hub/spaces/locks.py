@@ -1,4 +1,4 @@
-"""Spaces whose owner has left: nothing runs in them, and nobody inherits them by name."""
+"""Locks the spaces of removed owners, so that they do not run and no namesake inherits them."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ class SpaceLocks:
             self._write({each: when for each, when in names.items() if each != name})
 
     def remove(self, name: str) -> None:
-        """Delete what the service keeps of a locked space, and unlock the name.
+        """Delete the service's data for a locked space, and unlock the name.
 
         Raises:
             PlatformError: It is not locked, or cannot be deleted.

@@ -1,4 +1,4 @@
-"""Which of an administrator's variables a space gets, and which stay in the hub's service."""
+"""Filters the service's credentials out of the environment of a space."""
 
 from __future__ import annotations
 

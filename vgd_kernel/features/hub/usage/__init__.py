@@ -1,1 +1,1 @@
-"""What spaces, deployments and jobs use of a machine, and the limits that they are held to."""
+"""Measures and limits the resource usage of spaces, deployments and jobs."""

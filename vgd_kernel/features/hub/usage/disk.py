@@ -1,4 +1,4 @@
-"""What a space, its jobs and its deployments take of the disk."""
+"""Measures the disk usage of a space, its jobs and its deployments."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class DiskUse:
 
 
 def measure(root: Path, state: Path, ending: threading.Event) -> DiskUse:
-    """Go through all files; links are not followed. It ends early when an event is set."""
+    """Sum the sizes of all files without following links; stop early if ``ending`` is set."""
     total, of_runs = 0, Counter[str]()
     tops = [root] if state.is_relative_to(root) else [root, state]
     folders = [(str(top), "") for top in tops]

@@ -1,4 +1,4 @@
-"""What was used, day by day: a small SQLite file of its own, which outlives what it is about."""
+"""The daily usage ledger, a separate SQLite file that outlives the flows that it covers."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def new_day(day: str, space: str, kind: str, name: str) -> Day:
 
 
 class Ledger:
-    """The days of a server or a hub. Methods block, and raise `PlatformError` for the file."""
+    """Daily usage of a server or hub. Methods block, and raise `PlatformError` on failure."""
 
     def __init__(self, path: Path) -> None:
         """Take the file; the first day makes it."""
@@ -63,7 +63,7 @@ class Ledger:
         self._write(days, "{0} + excluded.{0}")
 
     def merge(self, days: Iterable[Day]) -> None:
-        """Take over the totals of another ledger; nothing that is known gets smaller."""
+        """Merge the totals of another ledger; stored values never decrease."""
         self._write(days, "max({0}, excluded.{0})")
 
     def between(self, first: str, last: str) -> list[Day]:
@@ -96,12 +96,12 @@ class Ledger:
 
 
 def report(span: tuple[str, str], days: list[Day], present: Iterable[Mapping[str, Any]]) -> Day:
-    """Return the answer of ``/usage``: a row for all that is there now, or was used in a span.
+    """Return the ``/usage`` response, with a row for each current or past space and flow.
 
     Args:
-        span: Its first and last day.
-        days: Of the span, in order.
-        present: ``space``, ``kind``, ``name``, ``now`` and ``limits`` of what is there.
+        span: The first and last day.
+        days: The ledger rows in that span, in order.
+        present: The ``space``, ``kind``, ``name``, ``now`` and ``limits`` of current items.
     """
     rows: dict[tuple[str, ...], Day] = {}
 

@@ -1,8 +1,8 @@
-"""Limits by name, as a file, and which of them hold for a space or a flow.
+"""Stores resource limits by name, and resolves those that apply to a space or a flow.
 
-A server's own file names flows (deployments and jobs), and ``*`` for all of them together. That of
-a hub names spaces (``ada``, ``@plant``, ``*`` for each) and flows in them (``ada/pump``, ``ada/*``,
-``*/*``). In the hub's file the nearer name wins; between the two files, the lower limit.
+A server's file names flows (deployments and jobs), and ``*`` for their total. A hub's file names
+spaces (``ada``, ``@plant``, ``*`` for each) and their flows (``ada/pump``, ``ada/*``, ``*/*``). In
+the hub's file, the more specific name wins. Between the two files, the lower limit wins.
 """
 
 from __future__ import annotations
@@ -48,13 +48,13 @@ class LimitError(FlowError):
 
 
 class Limits(BaseModel):
-    """The most that a space or a flow may use; None: any amount.
+    """The resource limits of a space or a flow; None means unlimited.
 
     Attributes:
-        workers: Of a space, the worker processes that it starts; of a deployment, its copies.
-        memory: Resident bytes of workers and runs, with all that they start.
-        cpu: Cores that these keep busy.
-        jobs_at_once: Runs that go on side by side.
+        workers: A space's worker processes, or a deployment's replicas.
+        memory: Resident bytes of workers and runs, including child processes.
+        cpu: Cores.
+        jobs_at_once: Concurrent runs.
         disk: Bytes of a space's files and state, a job's runs, or a deployment's stored data.
     """
 
@@ -168,7 +168,7 @@ def table_json(table: Table) -> dict[str, dict[str, float]]:
 
 
 def limit_change(name: str, before: Limits, after: Limits) -> dict[str, Any]:
-    """Return what the audit log says of a change of limits."""
+    """Describe a change of limits for the audit log."""
     was, now = before.to_json(), after.to_json()
     sides = {"before": was.items() - now.items(), "after": now.items() - was.items()}
     texts = {

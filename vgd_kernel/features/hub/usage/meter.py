@@ -1,9 +1,8 @@
-"""One look at what the runs and deployments of a server use.
+"""Samples the CPU and memory usage of a server's runs and deployments.
 
-Runs and the server's own workers are processes, measured with all that they start. Deployments
-share workers: each is counted an equal part of its worker's memory, and of the processor time
-the part that its nodes were busy for, with an equal part of the rest. Workers of other machines
-count for the deployments on them, not for the space.
+Runs and embedded workers are measured as process trees. Deployments on one worker split its memory
+equally. Each is charged the CPU time of its nodes, plus an equal share of the remainder. Remote
+workers count toward their deployments, but not toward the space.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ if TYPE_CHECKING:
     from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 SHORTEST_S = 0.25
-"""Between two looks: processor time is counted in steps of 10 ms."""
+"""The minimum sampling interval, because CPU time has a resolution of 10 ms."""
 
 Key = tuple[str, str]
 """Kind and name."""
@@ -35,16 +34,16 @@ Key = tuple[str, str]
 
 @dataclass(slots=True)
 class Reading:
-    """What one look has shown.
+    """One usage sample.
 
     Attributes:
-        elapsed_s: Since the look before.
-        space: All together.
-        flows: Every deployment, and the jobs that have run since the look before.
-        runs: The runs of each job that go on.
-        ended: How long each run took that has ended since.
-        processes: Those that are the space's, and those that are one flow's alone.
-        workers: Process ids of the server's own workers that each deployment runs on.
+        elapsed_s: The time since the previous sample.
+        space: The total.
+        flows: Every deployment, and the jobs that ran since the previous sample.
+        runs: The active runs of each job.
+        ended: The durations of the runs that finished since the previous sample.
+        processes: The processes of the space, and those exclusive to each flow.
+        workers: The PIDs of the embedded workers that each deployment runs on.
     """
 
     elapsed_s: float
@@ -57,7 +56,7 @@ class Reading:
 
 
 class Meter:
-    """Measures; all calls on the loop of the platform.
+    """Samples usage. Call all methods on the platform's event loop.
 
     Attributes:
         space: Its name in a hub; empty elsewhere.
@@ -78,7 +77,7 @@ class Meter:
         self._going[going] = None
 
     async def read(self) -> Reading:
-        """Look."""
+        """Take a sample."""
         await asyncio.sleep(self._at_s + SHORTEST_S - time.monotonic())
         cards = list(self._deployments.controller.machine.workers.values())
         going = list(self._going)
@@ -147,7 +146,7 @@ class Meter:
             memory, cores = (vitals.memory_bytes, vitals.load) if vitals else (0.0, 0.0)
             if family is not None:
                 memory = family.memory_bytes
-                # what it took to start, or took under the server before, is nobody's
+                # CPU time from startup or from a previous server is not charged
                 cores = self._cores(address, family.cpu_s, before, reading.elapsed_s)
                 cores *= address in before
                 reading.space.workers += 1

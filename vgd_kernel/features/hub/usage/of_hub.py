@@ -1,7 +1,7 @@
-"""Limits and use of all spaces, in the folder of a hub's service.
+"""Aggregates the limits and usage of all spaces in the hub's service.
 
-The service copies each running space's ledger into its own, so it also knows those that rest and
-those of people who have left.
+The service merges each running space's ledger into its own, so it also covers idle spaces and those
+of removed users.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class _Day(_Named):
 
 
 class SpaceReport(BaseModel):
-    """What a space answers. Its owner can run code there, so it is checked like any input."""
+    """A space's usage report, which is untrusted because its owner can run code there."""
 
     model_config = ConfigDict(defer_build=True)
 
@@ -62,11 +62,7 @@ class SpaceReport(BaseModel):
 
 
 class HubUsage:
-    """Methods block, and raise `PlatformError` when a file cannot be used.
-
-    Attributes:
-        limits: Those of the hub.
-    """
+    """Hub-wide usage and limits. Methods block, and raise `PlatformError` on file errors."""
 
     def __init__(self, folder: Path) -> None:
         """Take the folder of the service."""
@@ -76,13 +72,13 @@ class HubUsage:
         self._present = folder / "usage-now.json"
 
     def take(self, reports: Mapping[str, SpaceReport]) -> None:
-        """Keep what the running spaces say, by their names; of the others, only the disk stays."""
+        """Store the reports of running spaces; other spaces retain only their disk usage."""
         resting = {*read_names(self._folder / KNOWN), *SpaceLocks(self._folder).all()} - {*reports}
         present = [_at_rest(row) for row in self._read()[1] if row["space"] in resting]
         for space, answer in reports.items():
             self._ledger.merge({**day.model_dump(), "space": space} for day in answer.days)
             present += [{**row.model_dump(), "space": space} for row in answer.rows]
-        with contextlib.suppress(OSError):  # the ledger has said what is wrong with the folder
+        with contextlib.suppress(OSError):  # the ledger reports folder errors
             write_private(self._present, json.dumps([time.time(), present]).encode())
 
     def report(self, begin_s: float, end_s: float) -> dict[str, Any]:

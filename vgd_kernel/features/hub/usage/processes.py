@@ -1,4 +1,4 @@
-"""What processes use, together with all that they have started."""
+"""Measures the CPU time and memory of process trees."""
 
 from __future__ import annotations
 
@@ -15,9 +15,8 @@ class Family:
     """A process and its descendants.
 
     Attributes:
-        members: As they were at one moment.
-        cpu_s: Of all, those included that have ended.
-        memory_bytes: Resident; what they share is counted for each.
+        cpu_s: The total CPU time, including that of exited children.
+        memory_bytes: Resident memory; shared pages are counted once per process.
     """
 
     members: tuple[psutil.Process, ...]
@@ -26,7 +25,7 @@ class Family:
 
 
 def families(pids: Collection[int]) -> dict[int, Family]:
-    """Return the families of those of some processes that are there."""
+    """Return the process tree of each PID that exists."""
     if not pids:
         return {}
     children: defaultdict[int, list[psutil.Process]] = defaultdict(list)
@@ -47,7 +46,7 @@ def families(pids: Collection[int]) -> dict[int, Family]:
 
 
 def is_own_worker(pid: int, name: str) -> bool:
-    """Tell whether a process is that worker of a server: its id may be one of another machine."""
+    """Return whether a PID is the named local worker; it may come from another machine."""
     try:
         return {"--embedded", name} <= set(psutil.Process(pid).cmdline())
     except psutil.Error:

@@ -1,12 +1,12 @@
-"""What is done about those who use more than they may. Pure: uses in, rulings out.
+"""Decides which flows to stop when a resource limit is exceeded. No I/O.
 
-- **Memory**: a job's runs are ended and a deployment is stopped. When the space as a whole is over
-  its limit, that happens to the flow that has most.
-- **CPU**: processes are slowed down (`throttle`). A deployment that shares its worker, or runs on
-  another machine, cannot be slowed alone: it is stopped when it stays over its limit.
-- **Disk**: runs are ended, and nothing new starts. A space's deployments go on until it is well
-  over its limit, since a stray file should not stop a plant.
-- **Workers**, **jobs at once**: nothing more is started; a deployment on too many is stopped.
+- **Memory**: a job's runs or a deployment are stopped. If the space's total is over its limit, the
+  flow that uses the most is stopped.
+- **CPU**: processes are throttled (`throttle`). A deployment on a shared or remote worker cannot be
+  throttled alone, so it is stopped if it stays over its limit.
+- **Disk**: runs are stopped, and nothing new starts. Deployments keep running until the space is
+  well over its limit, since a stray file should not stop a plant.
+- **Workers**, **concurrent jobs**: nothing more starts, and a deployment on too many is stopped.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ BUSY_S = 30.0
 """How long a deployment may be over its CPU limit: starting takes a core for some seconds."""
 
 SETTLING_S = 5.0
-"""After a ruling on memory, until the memory is back and others can be judged."""
+"""The wait for memory to be released after stopping a flow, before another is stopped."""
 
 _ADVICE = {
     "memory": "Process less data at a time",
@@ -39,15 +39,13 @@ _ADVICE = {
 
 @dataclass(slots=True)
 class Use:
-    """What a space, a deployment or a job uses now; the units are those of `Limits`.
+    """The current usage of a space, deployment or job, in the units of `Limits`.
 
     Attributes:
-        kind: What it is.
-        name: Its name.
-        limits: Those in force.
-        is_active: It runs, so there is something to end.
-        is_changing: A rollout runs two revisions of it.
-        neighbours: Deployments with which it shares a worker, and so that worker's memory.
+        limits: The effective limits.
+        is_active: Whether it is running, and so can be stopped.
+        is_changing: Whether a rollout is running two of its revisions.
+        neighbours: The deployments that share a worker, and so its memory, with it.
     """
 
     kind: Kind
@@ -83,13 +81,7 @@ class Use:
 
 @dataclass(frozen=True, slots=True)
 class Ruling:
-    """End the runs of a job, or stop a deployment.
-
-    Attributes:
-        flow: Which.
-        resource: Of which too much is used.
-        text: Why, for people.
-    """
+    """A decision to stop a job's runs or a deployment; ``text`` explains it to the user."""
 
     flow: Use
     resource: str
@@ -97,7 +89,7 @@ class Ruling:
 
 
 class Judge:
-    """Remembers who has been over a limit since when."""
+    """Applies the limits, and tracks how long each flow has exceeded them."""
 
     def __init__(self) -> None:
         """Begin with nobody."""
@@ -105,7 +97,7 @@ class Judge:
         self._settled_s = -float("inf")
 
     def look(self, space: Use, flows: Sequence[Use], now_s: float) -> list[Ruling]:
-        """Return what is to be done now, at most one ruling for each flow."""
+        """Return the flows to stop now, with at most one decision for each."""
         active = [flow for flow in flows if flow.is_active]
         self._busy_since = {
             flow.name: self._busy_since.get(flow.name, now_s)
@@ -125,7 +117,7 @@ class Judge:
         return list(rulings.values())
 
     def _offences(self, space: Use, flow: Use, now_s: float) -> Iterator[tuple[Use, str]]:
-        """Yield whose limit of what a flow is to end for; the last one is named."""
+        """Yield the owner and resource of each violated limit; the last one is reported."""
         is_job = flow.kind == "job"
         if space.is_over("disk", 1.0 if is_job else TOLERANCE):
             yield space, "disk"

@@ -1,8 +1,8 @@
-"""Measures a server again and again, keeps the ledger, and enforces the limits.
+"""Periodically measures a server's usage, records it, and enforces the limits.
 
-This guards against mistakes, not against malice: it runs in the space's own process and account,
-and memory is looked at once a second. People who must not be able to harm each other need
-containers, whose limits the kernel enforces.
+This guards against mistakes, not malice: it runs in the space's own process and account, and
+samples memory once a second. Isolating untrusted users requires containers, whose limits the kernel
+enforces.
 """
 
 from __future__ import annotations
@@ -49,23 +49,22 @@ LOOK_S, IDLE_LOOK_S = 1.0, 5.0
 """Between two looks: while there are limits, and without."""
 
 WRITE_S = 60.0
-"""So much of the ledger is lost when the server is killed."""
+"""The ledger's flush interval; at most this much is lost if the server is killed."""
 
 DISK_S, IDLE_DISK_S = 2.0, 600.0
 """Between two walks through the files: with a limit of the disk, and in a hub without one."""
 
 DISK_WAIT_S = 5.0
-"""Who asks waits so long for a walk, and then gets the figures of the one before."""
+"""A request waits this long for a disk scan, and then gets the previous result."""
 
 logger = logging.getLogger(__name__)
 
 
 class Usage:
-    """All calls on the loop of `start`.
+    """Enforces a server's limits. Call all methods on the event loop that called `start`.
 
     Attributes:
         file: The server's own limits; call `refresh` after a change.
-        meter: Is told of runs.
     """
 
     def __init__(
@@ -79,16 +78,10 @@ class Usage:
         hub_limits: Path | None = None,
         limit_workers: Callable[[int | None], None] | None = None,
     ) -> None:
-        """Prepare; `start` does the work.
+        """Install admission checks in ``deployments`` and ``execution``.
 
-        Args:
-            root: The server's folder.
-            store: Its state.
-            deployments: They ask here before they start.
-            execution: Of jobs; it asks here, too.
-            meter: Measures them.
-            hub_limits: The file with the limits of a hub, if this is a space.
-            limit_workers: Holds the server's own workers to a number.
+        ``hub_limits`` is the hub's limits file, if this server is a space. ``limit_workers`` caps
+        the number of embedded workers.
         """
         self.file, self.meter = LimitFile(store.folder / FILE), meter
         self._root, self._store, self._space = root.resolve(), store, meter.space
@@ -112,12 +105,12 @@ class Usage:
         deployments.admit, execution.refusal = self._admit, self._refusal
 
     async def start(self) -> None:
-        """Apply the limits, before anything is started, and begin to look."""
+        """Apply the limits before any flow starts, and begin sampling."""
         await self.refresh()
         self._tasks.spawn(self._run())
 
     async def close(self) -> None:
-        """Let paused processes go on, and write the ledger."""
+        """Resume paused processes, and flush the ledger."""
         self._ending.set()
         self._closing.set()
         await self._tasks.wait(DISK_WAIT_S)  # a thread of theirs may be using the store
@@ -171,7 +164,7 @@ class Usage:
         return report(span, named, present)
 
     async def look(self) -> None:
-        """Measure once, and do what the limits ask for."""
+        """Take one sample, and enforce the limits."""
         async with self._turn:
             reading = self._reading = await self.meter.read()
             uses = {("space", self._space): reading.space, **reading.flows}
@@ -213,7 +206,7 @@ class Usage:
     # -- limits --------------------------------------------------------------------------------
 
     def _read_limits(self) -> dict[str, int]:
-        """Read both files; return how many runs may go on side by side, by the id of a job."""
+        """Read both files, and return the concurrency limits by job ID."""
         try:
             if self._hub_file is not None and self._hub_file.path.exists():
                 table = self._hub_file.read()
@@ -263,7 +256,7 @@ class Usage:
             raise LimitError(f"{complaint} Nothing was changed.")
 
     def _explain_waits(self, reading: Reading) -> None:
-        """Say of runs that wait, and of processes that are slowed, which limit it is for."""
+        """Record the limit that makes each run wait or throttles each process."""
 
         def reason(job: str) -> str:
             for use in (reading.space, reading.flows.get(("job", job))):

@@ -1,9 +1,8 @@
-"""Holds groups of processes to a number of cores, by pausing them for moments, as cpulimit does.
+"""Limits the CPU usage of process groups by pausing them briefly, as cpulimit does.
 
-Control groups would need root, or a part of their tree delegated to each space; signals work for
-every account. Each group has a budget that grows with time and shrinks with the processor time
-that it takes. It is paused while the budget is overdrawn, but never for so long that a worker
-would count as lost.
+Control groups would need root or delegation to each space, while signals work for every account.
+Each group's budget grows with time and shrinks with CPU usage. A group is paused while its budget
+is overdrawn, but never so long that a worker would count as lost.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.features.hub.usage.processes import cpu_seconds
 
 FILE = "slowed.json"
-"""In the state folder: who may be paused, for the next server if this one is killed."""
+"""Lists the PIDs that may be paused, so that the next server can resume them after a crash."""
 
 TICK_S = 0.02
 LONGEST_PAUSE_S = 0.5
@@ -33,7 +32,7 @@ SAVED_S = 1.0
 _OWED = 10
 
 Groups = Mapping[str, tuple[float, Sequence[psutil.Process]]]
-"""By a name: the cores that are allowed, and the processes."""
+"""The allowed cores and the processes of each group, by name."""
 
 
 @dataclass(slots=True)
@@ -46,7 +45,7 @@ class Budget:
     paused_s: float | None = None
 
     def is_to_pause(self, cores: float, cpu_s: float, now_s: float) -> bool:
-        """Take the group's processor time so far; tell whether it is to be paused now."""
+        """Update the budget from the total CPU time, and return whether to pause."""
         left_s = self.left_s + cores * (now_s - self.at_s) - max(0.0, cpu_s - self.cpu_s)
         self.left_s = max(-_OWED * cores * SAVED_S, min(cores * SAVED_S, left_s))
         self.cpu_s, self.at_s = cpu_s, now_s
@@ -57,10 +56,10 @@ class Budget:
 
 
 class Throttle:
-    """A thread that runs while there are groups."""
+    """Pauses and resumes processes in a thread that runs while there are groups."""
 
     def __init__(self, folder: Path) -> None:
-        """Take a state folder, and let those go on that a killed server left paused."""
+        """Resume any processes that a killed server left paused."""
         self._file = folder / FILE
         self._groups: Groups = {}
         self._noted: list[int] = []
@@ -73,7 +72,7 @@ class Throttle:
             self._file.unlink()
 
     def hold(self, groups: Groups) -> None:
-        """Hold these groups from now on; it blocks a moment. With none, everybody goes on."""
+        """Replace the throttled groups; an empty mapping resumes all. Blocks briefly."""
         pids = sorted({process.pid for _, processes in groups.values() for process in processes})
         if pids and pids != self._noted:
             with contextlib.suppress(OSError):
@@ -105,7 +104,7 @@ class Throttle:
                 before, paused = paused, pausing
                 _signal(pausing - before, pause=True)
                 _signal(before - pausing, pause=False)
-                # nobody can overdraw sooner, so idle groups cost next to nothing
+                # No group can overdraw sooner, so idle groups cost almost nothing.
                 least_s = min((budget.left_s for budget in budgets.values()), default=0.0)
                 wait_s = max(TICK_S, min(LONGEST_PAUSE_S, least_s / machine))
         finally:
@@ -114,5 +113,5 @@ class Throttle:
 
 def _signal(processes: set[psutil.Process], *, pause: bool) -> None:
     for process in processes:
-        with contextlib.suppress(psutil.Error):  # it makes sure that the id is not another's by now
+        with contextlib.suppress(psutil.Error):  # psutil guards against PID reuse
             (process.suspend if pause else process.resume)()

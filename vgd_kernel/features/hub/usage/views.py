@@ -1,4 +1,4 @@
-"""The answer of ``/usage`` as rows of a table, and as a Plotly figure."""
+"""Formats the ``/usage`` response as table rows or as a Plotly chart."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 Report = Mapping[str, Any]
 
 MOST_DRAWN = 9
-"""Further ones are drawn together: more colours cannot be told apart."""
+"""Further series are combined, because more colors would be indistinguishable."""
 
 _COLOURS = (
     "#4e79a7", "#f28e2b", "#59a14f", "#e15759", "#76b7b2", "#edc948", "#b07aa1", "#ff9da7",
@@ -79,7 +79,7 @@ def texts(report: Report) -> list[dict[str, str]]:
 
 
 def label_of(row: Mapping[str, Any], *, indented: bool = False) -> str:
-    """Return what a row is called; a flow stands below its space, or with its name."""
+    """Return a row's label; a flow is indented below its space or prefixed with it."""
     if row["kind"] == "space":
         return str(row["name"] or "this server")
     return f"  {row['name']}" if indented else f"{row['space']}/{row['name']}".removeprefix("/")

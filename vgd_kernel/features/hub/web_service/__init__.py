@@ -1,8 +1,7 @@
-"""The service ``vgd`` of a JupyterHub: a platform for each user and group, in a process of its own.
+"""The JupyterHub service ``vgd``, which runs a platform process for each user and group.
 
-This process knows who asks and which spaces they may enter, starts and stops the processes of the
-spaces, and hands requests on. It runs nothing of what people write. The credentials of the mail
-server, the job broker and Vault stay here (`relay`).
+It authenticates requests, starts and stops spaces, and forwards requests to them. It runs no user
+code. The credentials for the mail server, the job broker and Vault stay here (`relay`).
 
 Configuration files, charts and commands address this package as ``vgd_server.hub``.
 """

@@ -1,4 +1,4 @@
-"""``vgd serve --hub``: the service, started by a JupyterHub that tells it who and where it is."""
+"""``vgd serve --hub``: the entry point of the service, which JupyterHub starts."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ RELAY_ROUTES = [
 
 
 async def serve() -> None:
-    """Be the service until a signal ends it.
+    """Run the service until it receives a stop signal.
 
     Raises:
         PlatformError: No JupyterHub has started this process.

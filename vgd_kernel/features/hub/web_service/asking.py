@@ -1,4 +1,4 @@
-"""Who sends a request to the service, and what they may do in a space."""
+"""The service's base request handler: authentication and permissions in spaces."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ User = dict[str, Any]
 """A user as the hub describes them: ``name``, ``groups``, ``scopes``."""
 
 ROLE_GROUPS = "vgd-"
-"""Begin of the names of groups that stand for a role; they are not offered as spaces."""
+"""The prefix of groups that represent roles; they have no space."""
 
 
 class FromHub(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # jupyterhub has no types
-    """Knows who asks: by a token of the hub, or by the cookie of a log-in there.
+    """A handler that authenticates users by hub token or login cookie.
 
-    Who comes by a cookie may look and nothing else, over WebSockets, too: a browser sends cookies
-    with what any page asks, those of other people's servers in the hub among them.
+    A cookie grants read-only access, even over WebSockets, because a browser sends it with requests
+    from any page, including other users' servers in the hub.
     """
 
     @property
@@ -47,14 +47,14 @@ class FromHub(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # j
         return bool(getattr(self, "_token_authenticated", False))
 
     async def known_user(self) -> User | None:
-        """Return who asks, None when they may not use the service."""
+        """Return the requesting user, or None if they may not use the service."""
         user: User | None = await self.hub_auth.get_user(self, sync=False)
         if user is None or not self.hub_auth.check_scopes(self.hub_auth.access_scopes, user):
             return None
         return user
 
     async def api_user(self) -> User:
-        """Return who asks; refuse who is not known, and a change by a cookie."""
+        """Return the user; reject anonymous requests, and changes without a token."""
         user = await self.known_user()
         if user is None:
             raise web.HTTPError(
@@ -65,31 +65,31 @@ class FromHub(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # j
         return user
 
     async def page_user(self) -> User | None:
-        """Return who opens a page; None when they were sent to the hub's log-in."""
+        """Return the user, or redirect to the hub's login page and return None."""
         user = await self.known_user()
         if user is None:
             self.redirect(self.get_login_url())
         return user
 
     def role_of(self, user: User) -> frozenset[str]:
-        """Return the permissions that somebody's roles give."""
+        """Return the permissions of a user's roles."""
         settings: RightsSettings = self.settings["vgd_rights"]
         return granted([*settings.roles.get(user["name"], ()), *hub_roles(user, settings)])
 
     def person_in(self, space: str, user: User) -> Person:
-        """Return somebody with what they may do in the whole of a space."""
+        """Return a user with their space-wide permissions."""
         allowed = permissions_in(space, user["name"], user.get("groups", ()), self.role_of(user))
         address = str(self.request.remote_ip)
         return Person(user["name"], user["name"], tuple(sorted(allowed)), address, space)
 
     def spaces_of(self, user: User) -> list[dict[str, Any]]:
-        """Return the spaces that somebody belongs in, each with their permissions there."""
+        """Return the spaces that a user belongs to, with their permissions in each."""
         groups = (GROUP + g for g in user.get("groups", ()) if not g.startswith(ROLE_GROUPS))
         people = [self.person_in(n, user) for n in dict.fromkeys([user["name"], *groups, SHARED])]
         return [{"name": p.space, "permissions": p.permissions} for p in people if p.permissions]
 
     def shares_for(self, user: User) -> list[Share]:
-        """Return what is shared with somebody or their groups."""
+        """Return the shares for a user or their groups."""
         name, groups = user["name"], user.get("groups", ())
         return [share for share in self.sharing.all() if share.is_for(name, groups)]
 
@@ -100,25 +100,25 @@ class FromHub(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # j
         return granted_by(shares, role if self.has_token else frozenset(looking(role)))
 
     async def place_of(self, space: str) -> ServerPlace:
-        """Return where the server of a space is; it is started when it does not run."""
+        """Return the address of a space's server, starting it if needed."""
         running: RunningSpaces = self.settings["vgd_spaces"]
         return await running.place(space)
 
     async def look_up(self, space: str, path: str) -> Any:
-        """Return what a space answers to the service's own question; None when it refuses."""
+        """Query a space as the service; return None if it refuses."""
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         place = await self.place_of(space)
         return await forwarder.read(place, URL(f"{place.url}{API}{path}", encoded=True))
 
     def send_error(self, status_code: int = 500, **kwargs: Any) -> None:
-        """Give VGD's errors the status that says whose fault they are."""
+        """Map `FlowError` to status 400, and other VGD errors to 503."""
         error = (kwargs.get("exc_info") or (None, None))[1]
         if isinstance(error, VgdError):
             status_code = 400 if isinstance(error, FlowError) else 503
         super().send_error(status_code, **kwargs)
 
     def log_exception(self, kind: Any, error: Any, trace: Any) -> None:
-        """Log stack traces of bugs only; VGD's errors are answers."""
+        """Log stack traces only for unexpected errors."""
         if not isinstance(error, VgdError):
             super().log_exception(kind, error, trace)
 
@@ -129,7 +129,7 @@ class FromHub(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  # j
         self.finish(json.dumps({"message": text, "reason": self._reason.replace(" ", "")}))
 
     def error_text(self, kwargs: dict[str, Any]) -> str:
-        """Return what people are told of the error that `write_error` got."""
+        """Return the user-facing message of the error passed to `write_error`."""
         error = (kwargs.get("exc_info") or (None, None))[1]
         if isinstance(error, web.HTTPError) and error.log_message:
             return str(error.log_message % error.args)

@@ -1,4 +1,4 @@
-"""What the service does for the hub as a whole: limits, usage, and other features' chores."""
+"""The service's periodic tasks: publishing limits, collecting usage, and feature tasks."""
 
 from __future__ import annotations
 
@@ -32,17 +32,13 @@ FILES_S = 2.0
 """How often the limits are read and chores run: commands in the hub's folder change both."""
 
 ANSWER_S = 15.0
-"""A space that takes longer does not hold up the figures of the others."""
+"""The request timeout, so that a slow space does not delay the metrics of the others."""
 
 logger = logging.getLogger("vgd_server.hub.chores")  # logging configurations name it
 
 
 class Chores:
-    """All calls on the loop of `begin`.
-
-    Attributes:
-        usage: Limits and use of all spaces.
-    """
+    """Runs the hub's periodic tasks. Call all methods on the event loop that called `begin`."""
 
     def __init__(self, folder: Path, settings: SpaceSettings) -> None:
         """Take the folder of the spaces; the hub's own is the working directory."""
@@ -59,11 +55,11 @@ class Chores:
         self._held = contextlib.ExitStack()
 
     def variables(self) -> dict[str, str]:
-        """Return what tells a space where its limits are."""
+        """Return the variable that points a space to the published limits."""
         return {"VGD_HUB_LIMITS": str(self._limits)}
 
     def begin(self, spaces: RunningSpaces, forwarder: Forwarder) -> None:
-        """Say where the spaces are, publish the limits, and go on in the background."""
+        """Write the hub's note, publish the limits, and start the background tasks."""
         self._spaces, self._forwarder = spaces, forwarder
         if (held := lock(self._note.spaces / SERVICE_LOCK)) is not None:  # against a restore
             self._held.callback(held.close)
@@ -78,18 +74,18 @@ class Chores:
         self._tasks.spawn(_every(ASK_EVERY_S, self.collect))
 
     async def close(self) -> None:
-        """End what goes on; a backup that is cut short is made at the next start."""
+        """Cancel the tasks. An interrupted backup runs again at the next start."""
         await self._tasks.close()
         self._held.close()
         self._public.cleanup()
 
     async def apply_limits(self) -> None:
-        """Have the running spaces follow the limits now, and not within seconds."""
+        """Make the running spaces reload the limits immediately."""
         await asyncio.to_thread(self._publish)
         await asyncio.gather(*(self._ask(at, "limits") for at in self._spaces.places().values()))
 
     async def collect(self, *, fresh: bool = False) -> None:
-        """Ask the running spaces what they use; a process that is new tells all of its days."""
+        """Collect usage from the running spaces; a new process sends its full history."""
         async with self._turn:
             places = self._spaces.places()
             query = f"usage?fresh={str(fresh).lower()}&since="
@@ -116,7 +112,7 @@ class Chores:
         text = json.dumps(table_json(self.usage.limits.read()))
         with contextlib.suppress(FileNotFoundError):
             if self._limits.read_text("ascii") == text:
-                self._limits.touch()  # what cleans the folder of temporary files leaves it alone
+                self._limits.touch()  # protects it from temporary file cleanup
                 return
         self._limits.parent.chmod(0o711)
         with atomic_writer(self._limits, mode=0o644, preserve=False, sync=False) as file:
@@ -124,14 +120,14 @@ class Chores:
 
 
 async def _every(pause_s: float, work: Callable[[], Awaitable[None]]) -> None:
-    """Do something again and again; what goes wrong is logged once, and tried less often."""
+    """Run a task periodically; on failure, log the error once and back off."""
     trouble = ""
     while True:
         await asyncio.sleep(max(pause_s, 60.0) if trouble else pause_s)
         try:
             await work()
             trouble = ""
-        except Exception as error:  # boundary: the service goes on
+        except Exception as error:  # boundary: the service keeps running
             if str(error) != trouble:
                 logger.error("%s", error, exc_info=not isinstance(error, (VgdError, OSError)))
             trouble = str(error)

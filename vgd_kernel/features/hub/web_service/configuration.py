@@ -1,4 +1,4 @@
-"""What a ``jupyterhub_config.py`` needs for the service, in one call."""
+"""`configure`, which adds the ``vgd`` service to a ``jupyterhub_config.py``."""
 
 from __future__ import annotations
 
@@ -35,20 +35,19 @@ def configure(
 ) -> None:
     """Add the service ``vgd`` to the configuration of a JupyterHub.
 
-    It adds scopes for roles and permissions, the service itself, who has which role, and what the
-    users' servers must know to hand requests on to the service. What the file has set before
-    (scopes, roles, services, variables) stays and is joined with it, so call this last. ``ip``,
-    ``port`` and ``base_url`` become parts of ``bind_url``, if that is set.
+    This adds scopes for roles and permissions, the service, the role assignments, and the settings
+    that users' servers need to forward requests to the service. Existing scopes, roles, services
+    and variables are merged, so call this last. ``ip``, ``port`` and ``base_url`` become parts of
+    ``bind_url``, if that is set.
 
     Args:
-        c: What ``get_config()`` returned.
-        roles: Who has a role (or a single permission, ``jobs:run``): its name to ``users`` and
-            ``groups`` of the hub.
-        port: Port of the service on this machine.
+        c: The result of ``get_config()``.
+        roles: The hub ``users`` and ``groups`` for each role or permission, such as ``jobs:run``.
+        port: The service's port on this machine.
         environment: Settings of the service, such as ``VGD_SPACES_FILES``.
-        gateway: Address of a dask-gateway that is the hub's service ``dask-gateway``: nodes that
-            run on Dask compute on a cluster of each person's own. It lets the service ``vgd`` make
-            tokens of the hub for everybody (scope ``tokens``), by which spaces say whose they are.
+        gateway: The address of the hub's ``dask-gateway`` service, which gives each user a cluster
+            for nodes that run on Dask. This grants ``vgd`` the ``tokens`` scope, so that it can
+            create the tokens that identify each space's owner.
     """
     listens_at = bind_url(c.JupyterHub)
     if "bind_url" in c.JupyterHub:  # see `vgd_kernel.features.hub.address`
@@ -94,7 +93,7 @@ def configure(
 
 
 def _ours_of(roles: Sequence[Mapping[str, Any]]) -> dict[str, list[str]]:
-    """Return our roles and permissions by the hub's role that gives them."""
+    """Return the VisualGridDev roles and permissions that each hub role grants."""
     return {
         role["name"]: [s.removeprefix(HUB_SCOPE) for s in scopes if s.startswith(HUB_SCOPE)]
         for role in roles
@@ -112,14 +111,14 @@ def _reachable(address: str) -> str:
 
 
 def set_before(value: Any, kind: type = list) -> Any:
-    """Return what a file has set, or appended to a default, before; nothing when it has not."""
+    """Return the value that the file already set or appended, or an empty one."""
     if isinstance(value, LazyConfigValue):
         return value.get_value(kind())
     return value if isinstance(value, kind) else kind()
 
 
 def _joined(value: Any, scopes: list[str]) -> Any:
-    """Return scopes of a spawner with further ones; a function of the spawner stays one."""
+    """Extend a spawner's scopes, which may be a list or a callable."""
     if not callable(value):
         return list(dict.fromkeys([*set_before(value), *scopes]))
     own: Callable[[Any], Any] = value

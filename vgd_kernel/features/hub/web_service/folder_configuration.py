@@ -1,4 +1,4 @@
-"""The whole configuration of a hub that ``vgd hub init`` has made, from its folder."""
+"""`configure_folder`, which configures a hub created by ``vgd hub init``."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from vgd_kernel.settings import read_settings, whole_environment
 from vgd_kernel.system.host import is_root
 
 KEEPS_PEOPLE = ("admin:users", "admin:groups", "admin:servers", "list:users", "list:groups")
-"""What the hub's admin page needs. It does not open people's servers."""
+"""The scopes of the hub's admin page. They give no access to users' servers."""
 
 START_S = 120
 """Time for a server or the service to answer; JupyterHub's 30 s are too few on a busy machine."""
@@ -61,7 +61,7 @@ def configure_folder(
         "Spawner.http_timeout": START_S,
     }
     if "authenticator_class" not in c.JupyterHub:
-        defaults["Authenticator.allow_existing_users"] = True  # and so nobody who was deleted
+        defaults["Authenticator.allow_existing_users"] = True  # excludes deleted users
         if own.hub_accounts == "one":
             defaults["JupyterHub.authenticator_class"] = "shared-password"
             defaults["SharedPasswordAuthenticator.user_password"] = folder.key("password")

@@ -1,4 +1,4 @@
-"""Requests to the service: which space they mean, what may be asked there, and on to it."""
+"""Authorizes requests to the service, and proxies them to spaces."""
 
 from __future__ import annotations
 
@@ -40,10 +40,9 @@ WITHDRAWN = 4403
 
 
 class SpacesHandler(FromHub):
-    """``/``: the spaces that somebody may enter and what is shared with them, as a page or JSON."""
+    """``/``: the user's spaces and received shares, as a page or JSON."""
 
     async def get(self) -> None:
-        """Tell them, with the permissions there."""
         if user := await self.page_user():
             facts = belonging(self, user)
             is_page = "text/html" in self.request.headers.get("Accept", "")
@@ -51,15 +50,15 @@ class SpacesHandler(FromHub):
 
 
 class _Entering(FromHub):
-    """A request that goes on to a space, with the rights of who belongs there or of a guest."""
+    """Base handler for requests that are forwarded to a space, for a member or a guest."""
 
     def whole_of(self, space: str, user: User) -> frozenset[str]:
-        """Return what this request may do with everything in a space."""
+        """Return this request's space-wide permissions."""
         permissions = self.person_in(space, user).permissions
         return frozenset(permissions if self.has_token else looking(permissions))
 
     async def enter(self, space: str, user: User, path: str) -> Person:
-        """Return as whom a request for a path of the API is handed on, or refuse it."""
+        """Return the identity to forward an API request with, or reject the request."""
         member = self.person_in(space, user)
         whole = self.whole_of(space, user)
         grants = self.grants_in(space, user)
@@ -114,7 +113,7 @@ class _Entering(FromHub):
         *,
         on_success: Callable[[bytes], Awaitable[None]] | None = None,
     ) -> None:
-        """Let the space answer the request, or one for another path of its API."""
+        """Forward the request to the space, optionally to another API path."""
         forwarder: Forwarder = self.settings["vgd_forwarder"]
         place = await self.place_of(person.space)
         url = target(place, f"/{API}{path}") if path else None
@@ -122,7 +121,7 @@ class _Entering(FromHub):
 
 
 def _as(person: Person, place: ServerPlace) -> dict[str, str]:
-    """Return the headers that tell a space who asks."""
+    """Return the headers that identify the user to a space."""
     return {"Authorization": f"token {place.token}", HEADER: person.header()}
 
 
@@ -130,7 +129,7 @@ class ReportHandler(_Entering):
     """``/reports/{space}/{job}``: the address of a report, behind the hub's log-in."""
 
     def set_default_headers(self) -> None:
-        """Keep what a job wrote apart from the hub's pages, whatever its space says."""
+        """Isolate a job's output from the hub's origin, regardless of the space's headers."""
         self.set_header("Content-Security-Policy", POLICY)
 
     async def get(self, space: str, job: str) -> None:
@@ -152,7 +151,7 @@ class ReportHandler(_Entering):
 
 
 class SpaceHandler(_Entering, websocket.WebSocketHandler):
-    """``/spaces/{name}/vgd/api/...``: whatever the server of a space answers."""
+    """``/spaces/{name}/vgd/api/...``: proxies HTTP and WebSockets to a space."""
 
     _space = ""
     _user: User | None = None
@@ -165,7 +164,7 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
         return str(self.request.path.partition(f"/{API}")[2])
 
     async def get(self, name: str) -> None:
-        """Hand on a question, or open a WebSocket."""
+        """Forward a request, or open a WebSocket."""
         if self.request.headers.get("Upgrade", "").lower() != "websocket":
             await self._hand_on(name)
             return
@@ -211,7 +210,7 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
         return None if self._source is None else self._source.protocol
 
     def open(self, *arguments: str) -> None:
-        """Begin to hand on frames."""
+        """Start forwarding frames."""
         assert self._source is not None
         self._pump = asyncio.get_running_loop().create_task(relay(self._source, self))
         self.sharing.watchers.add(self)
@@ -219,11 +218,11 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
         asyncio.get_running_loop().call_soon(self.check_shares)
 
     def check_shares(self) -> None:
-        """End the connection when it would get other rights now than it was opened with."""
+        """Close the connection if its permissions have changed since it was opened."""
         self._check(self._user)
 
     async def check_user(self) -> None:
-        """Do the same with what the hub says of the user now."""
+        """Refresh the user from the hub, and check the permissions again."""
         token = self.hub_auth.get_token(self)
         with contextlib.suppress(web.HTTPError):  # a hub that does not answer has withdrawn nothing
             self._check(await self.hub_auth.user_for_token(token, sync=False))
@@ -241,7 +240,7 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
         self.close(WITHDRAWN, "your permissions have changed")
 
     async def on_message(self, message: str | bytes) -> None:
-        """Hand on a frame, and note what it is to change."""
+        """Forward a frame, and audit it if it changes something."""
         assert self._source is not None
         assert self._person is not None
         if self not in self.sharing.watchers:
@@ -252,13 +251,13 @@ class SpaceHandler(_Entering, websocket.WebSocketHandler):
         await send_on(message, self._source)
 
     def on_close(self) -> None:
-        """End the other side, too."""
+        """Close the connection to the space, too."""
         self.sharing.watchers.discard(self)
         if self._pump is not None:
             self._pump.cancel()
 
     def on_finish(self) -> None:
-        """Note every change, and every attempt: people can write the logs of their own spaces."""
+        """Audit every attempted change here, because users can edit their spaces' logs."""
         if self.request.method != "GET" and self._space:
             self._note(f"{self.request.method} {self.request.path}", self.get_status())
 

@@ -1,10 +1,10 @@
-"""Nothing runs in the name of a person who may not run it any more.
+"""Stops the jobs and deployments of users whose roles were revoked.
 
-Jobs and deployments go on while their owners are away, so the service asks the hub what each owner
-may do now. The jobs of who has lost the right fail and say why, until it is given back. Their
-deployments stop if the settings say so, and stay stopped until somebody starts them.
+These run while their owners are away, so the service polls the hub for each owner's permissions.
+Jobs fail with an explanation until the permission is restored. Deployments stop if the settings say
+so, and must then be started manually.
 
-A deployment runs in the name of who deployed it last: a colleague takes it over by deploying it.
+A deployment runs as the user who last deployed it, so a colleague can take it over by deploying.
 """
 
 from __future__ import annotations
@@ -34,12 +34,11 @@ logger = logging.getLogger("vgd_server.hub.lost_roles")  # logging configuration
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """Whose jobs and deployments a space runs.
+    """The owners of a space's jobs and deployments.
 
     Attributes:
-        itself: The owner of what its own notebooks and flows have made: its account.
-        job_owners: Of its jobs.
-        deployers: Who has deployed each running deployment, first to last.
+        itself: The space's account, which owns what the space's notebooks and flows created.
+        deployers: The users who deployed each running deployment, oldest first.
     """
 
     itself: str
@@ -54,11 +53,11 @@ class Work:
 
 @dataclass(frozen=True, slots=True)
 class Ruling:
-    """What follows for a space.
+    """The actions to take in a space.
 
     Attributes:
-        may_run_jobs: By owner; those of whom nothing is known are left out.
-        to_stop: Deployments, each with the person in whose name it runs.
+        may_run_jobs: The permission by owner; unknown owners are omitted.
+        to_stop: The deployments to stop, each with the user that it runs as.
     """
 
     may_run_jobs: Mapping[str, bool]
@@ -66,7 +65,7 @@ class Ruling:
 
 
 def rule(space: str, work: Work, users: Mapping[str, HubUser]) -> Ruling:
-    """Decide by what the hub says of its users; one who was deleted is there with no rights."""
+    """Decide from the hub's current users; a deleted user is listed with no permissions."""
 
     def person(name: str) -> str:
         return space if name == work.itself and not space.startswith(GROUP) else name
@@ -74,7 +73,7 @@ def rule(space: str, work: Work, users: Mapping[str, HubUser]) -> Ruling:
     def may(name: str, permission: str, *, is_maker: bool = True) -> bool:
         user = users[person(name)]
         is_inside = space.removeprefix(GROUP) in user.groups or "spaces:change" in user.permissions
-        # who changes what another has made may be a guest, with whom it is shared
+        # a user who changed another's deployment may be a guest
         has_left = space.startswith(GROUP) and is_maker and not is_inside
         return permission in user.permissions and not has_left
 
@@ -88,7 +87,7 @@ def rule(space: str, work: Work, users: Mapping[str, HubUser]) -> Ruling:
 
 
 def work_of(place: ServerPlace, *, with_deployments: bool) -> Work:
-    """Ask a space; one that does not answer has nothing, until the next time."""
+    """Query a space's owners; the result is empty if the space does not respond."""
     try:
         transport = httpx.HTTPTransport(verify=_trust())
         with Client(place.url, place.token, transport=transport) as client:
@@ -107,10 +106,10 @@ def work_of(place: ServerPlace, *, with_deployments: bool) -> Work:
 
 
 def enforce(place: ServerPlace, space: str, ruling: Ruling) -> list[str]:
-    """Tell a space, and return the deployments that it has stopped.
+    """Apply a decision to a space, and return the deployments that were stopped.
 
-    A space knows what people may do by what they had when they asked last
-    (`vgd_kernel.services.rights.standing`), so it is asked in their name.
+    A space caches each user's permissions from their last request, so this sends a request on each
+    owner's behalf.
     """
 
     def ask(method: str, path: str, name: str, *permissions: str) -> None:

@@ -1,4 +1,4 @@
-"""The owners of spaces, as the JupyterHub knows them: who is still there, and their tokens."""
+"""Queries JupyterHub for the owners of spaces, their roles and their dask-gateway tokens."""
 
 from __future__ import annotations
 
@@ -24,24 +24,24 @@ from vgd_kernel.system import posix
 from vgd_kernel.system.files import write_private
 
 SCOPES = ("list:users", "list:groups", "read:users", "read:roles:groups")
-"""What the service must be allowed to read: who lacks it is told that nobody is there."""
+"""The scopes that the service needs. Without them, the hub reports no users."""
 
 TOKEN_SCOPE = "tokens"  # noqa: S105 - the name of a scope
-"""What the service needs besides where people compute by dask-gateway: it makes their tokens."""
+"""The additional scope for creating users' dask-gateway tokens."""
 
 GATEWAY_ACCESS = "access:services!service=dask-gateway"
-"""All that such a token is good for; the person must have it, too."""
+"""The only scope of such a token; the user must have it, too."""
 
 RUNS = frozenset({"deployments:run", "jobs:run"})
 """With one of these permissions a person's space may use a Dask cluster and the relay."""
 
 NOTE = "VisualGridDev: the space's Dask cluster"
-"""By it people know the token in the hub's list, and we the one of before."""
+"""Identifies the token in the hub's list, for users and for replacing it."""
 
 ANSWER_S = 10.0
 
 GATEWAY_AUTH = "vgd_kernel.services.heavy.hub_token.TokenFile"
-"""Shows the gateway the present token; see there."""
+"""The authenticator that sends the current token to the gateway."""
 
 TRY_AGAIN_S = 60.0
 """Pause after a token that could not be renewed."""
@@ -51,22 +51,17 @@ logger = logging.getLogger("vgd_server.hub.owners")  # logging configurations na
 
 @dataclass(frozen=True, slots=True)
 class HubUser:
-    """What somebody may do now, and in which groups they are."""
+    """A user's current permissions and groups."""
 
     permissions: frozenset[str] = frozenset()
     groups: frozenset[str] = frozenset()
 
 
 class Owners:
-    """Asks the hub's API with the token of the service."""
+    """A client for the hub's API that uses the service's token."""
 
     def __init__(self, hub: Mapping[str, str], *, by_gateway: bool) -> None:
-        """Prepare.
-
-        Args:
-            hub: The variables that the hub gives its services.
-            by_gateway: Spaces compute on clusters of dask-gateway, which asks who they are.
-        """
+        """Configure from JupyterHub's service variables; ``by_gateway`` enables Dask tokens."""
         self._url = hub["JUPYTERHUB_API_URL"].rstrip("/") + "/"
         self._headers = {"Authorization": f"token {hub['JUPYTERHUB_API_TOKEN']}"}
         # readable by the accounts of spaces, which the folder of the service need not be
@@ -77,7 +72,7 @@ class Owners:
         self._due_s: dict[str, float] = {}
 
     async def left(self, spaces: Collection[str]) -> list[str]:
-        """Return those whose user or group the hub has no more; none when it does not say."""
+        """Return the spaces whose user or group was removed; none if the hub is unreachable."""
         groups = [name for name in spaces if name.startswith(GROUP) and name != SHARED]
         users = [name for name in spaces if not name.startswith(GROUP)]
         try:
@@ -92,11 +87,11 @@ class Owners:
     async def users(
         self, hub_roles: Mapping[str, Collection[str]], rights: RightsSettings
     ) -> dict[str, HubUser]:
-        """Return the users by name; none when the hub does not tell their roles.
+        """Return the users by name; none if the hub does not report their roles.
 
         Args:
-            hub_roles: Our roles by the hub's role that gives them.
-            rights: Give further ones.
+            hub_roles: The VisualGridDev roles that each hub role grants.
+            rights: Additional role assignments.
         """
         if not hub_roles:
             return {}
@@ -119,9 +114,9 @@ class Owners:
         return known
 
     async def variables(self, space: str) -> dict[str, str]:
-        """Return what the process of a space needs to be known as its owner by dask-gateway.
+        """Return the variables that authenticate a space to dask-gateway as its owner.
 
-        Only people have clusters: nothing for a group. The token of before ends.
+        This revokes the previous token. Groups have no cluster, and get no variables.
         """
         if self._folder is None or space.startswith(GROUP):
             return {}
@@ -157,7 +152,7 @@ class Owners:
                     file.write(token)
 
     async def _make_token(self, space: str) -> str:
-        """Return a new token for the owner of a space, which replaces the one of before."""
+        """Create a token for a space's owner, and revoke the previous one."""
         tokens = f"users/{quote(space, safe='')}/tokens"
         wanted = {"note": NOTE, "scopes": [GATEWAY_ACCESS]}
         try:
@@ -194,9 +189,9 @@ class Owners:
 async def _gone(
     session: aiohttp.ClientSession, kind: str, names: Collection[str], scope: str
 ) -> list[str]:
-    """Return the names that the hub does not have.
+    """Return the names that do not exist in the hub.
 
-    One request tells of all in a hub with up to 200 users; who is not among them is asked for.
+    One request lists up to 200 users; any others are looked up individually.
     """
     if not names:
         return []
@@ -208,7 +203,7 @@ async def _gone(
             async with session.get(f"{kind}/{quote(name, safe='')}") as answer:
                 missing += [name] if answer.status == 404 else []
     if missing and scope not in (await _answer(session, "GET", "user")).get("scopes", ()):
-        return []  # who may not read gets 404 for everybody
+        return []  # without the scope, every lookup returns 404
     return missing
 
 
@@ -221,7 +216,7 @@ async def _pages(session: aiohttp.ClientSession, kind: str) -> list[dict[str, An
 
 
 async def _answer(session: aiohttp.ClientSession, method: str, path: str, **request: Any) -> Any:
-    """Return what the hub answers; what it refuses is a `ValueError` with its reason."""
+    """Return the hub's JSON response; raise `ValueError` with the reason on an error."""
     async with session.request(method, path, **request) as answer:
         found = {} if answer.status == 204 else await answer.json()
         if not answer.ok:

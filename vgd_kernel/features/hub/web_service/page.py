@@ -1,4 +1,4 @@
-"""The page of the service: where people of the hub land who look for VisualGridDev."""
+"""The service's landing page, which lists a user's spaces and received shares."""
 
 from __future__ import annotations
 
@@ -57,12 +57,7 @@ _PAGE = Template("""<!doctype html>
 
 
 def page_of(facts: Mapping[str, Any], hub: str) -> bytes:
-    """Return the page.
-
-    Args:
-        facts: What ``GET /spaces`` answers to who looks.
-        hub: Path of the hub's own pages.
-    """
+    """Render the page from the ``GET /spaces`` response; ``hub`` is the hub's URL prefix."""
     spaces = [_described(facts["user"], **space) for space in facts["spaces"]]
     shared = [{**share, "link": _link(facts["reports"], share)} for share in facts["shared"]]
     return _PAGE.generate(spaces=spaces, shared=shared, hub=hub)

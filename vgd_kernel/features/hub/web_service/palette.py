@@ -1,4 +1,4 @@
-"""The community nodes that a hub's administrator allows: which spaces may install and run."""
+"""Passes the administrator's allowlist of community nodes to each space."""
 
 from __future__ import annotations
 

@@ -44,7 +44,7 @@ from vgd_kernel.settings import Settings
 from vgd_kernel.system.http import RateLimiter
 
 MAX_RECIPIENTS = 100
-"""Of one email; every mail server accepts so many (RFC 5321, 4.5.3.1.8)."""
+"""The limit per email, which every mail server accepts (RFC 5321, 4.5.3.1.8)."""
 
 VAULT_READS_PER_MINUTE = 1200
 
@@ -61,7 +61,7 @@ logger = logging.getLogger("vgd_server.hub.relay")  # logging configurations nam
 
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """What the administrator has configured for one space.
+    """The mail server, job broker and Vault that are configured for one space.
 
     Attributes:
         schedule: Names its mail server and its job broker.
@@ -81,7 +81,7 @@ class Grant:
 
 
 class Relay:
-    """Holds the credentials, and decides what a space may have done with them."""
+    """Holds the credentials, and authorizes each space's use of them."""
 
     def __init__(
         self,
@@ -93,15 +93,15 @@ class Relay:
         url: str,
         key: str,
     ) -> None:
-        """Prepare.
+        """Configure the relay.
 
         Args:
-            folder: Of the spaces.
-            settings: Of the service.
-            variables: What the service would pass on to every space, credentials included.
-            owners: Knows what people may do.
-            url: Where the spaces reach the service, without a path.
-            key: A secret of the service, from which the tokens are derived.
+            folder: The folder of the spaces.
+            settings: The service's settings.
+            variables: The environment for all spaces, before credentials are removed.
+            owners: Provides users' permissions.
+            url: The service's origin, as the spaces reach it.
+            key: A secret from which the tokens are derived.
         """
         self._folder, self._settings, self._variables = folder, settings, variables
         self._hub = settings[HubSettings]
@@ -166,11 +166,7 @@ class Relay:
         return hmac.new(self._key, f"relay/{purpose}/{space}".encode(), hashlib.sha256).hexdigest()
 
     async def admit(self, space: str, purpose: str, token: str) -> Grant:
-        """Return what is configured for a space, if it may use it now.
-
-        Raises:
-            web.HTTPError: It may not.
-        """
+        """Return a space's configuration; raise ``HTTPError`` if access is denied."""
         if not hmac.compare_digest(token.encode(), self._token(space, purpose).encode()):
             raise web.HTTPError(
                 403,
@@ -272,11 +268,10 @@ def _warn_of_readable(space: str, home: SpaceHome | None, files: list[Path]) -> 
 
 
 class FromSpace(web.RequestHandler):
-    """A request of a space, which shows its token by HTTP basic authentication."""
+    """Base handler for requests from a space, with its token in basic authentication."""
 
     @property
     def relay(self) -> Relay:
-        """The relay."""
         relay: Relay = self.settings["vgd_relay"]
         return relay
 

@@ -1,4 +1,4 @@
-"""The processes of the spaces: started when needed, kept while there is something to do."""
+"""Starts space processes on demand, and stops them when they are idle."""
 
 from __future__ import annotations
 
@@ -39,14 +39,14 @@ class _Space:
 
 
 class RunningSpaces:
-    """Starts and stops headless servers, one for each space.
+    """Starts and stops one headless server for each space.
 
-    Which ones run stands in ``running.json``, so that their jobs and deployments go on when the
-    service starts again. When the hub has no owner of a space any more, it is stopped and locked:
-    what is in it stays, and somebody else who gets the name does not get it.
+    ``running.json`` lists the running spaces, so that their jobs and deployments resume after a
+    service restart. If a space's owner is removed from the hub, the space is stopped and locked:
+    its data is preserved, and a new user with the same name does not get it.
 
     Attributes:
-        audit: The log of the service, which no space can write.
+        audit: The service's audit log, which no space can write.
     """
 
     def __init__(
@@ -56,14 +56,6 @@ class RunningSpaces:
         relay: Relay,
         owners: Owners,
     ) -> None:
-        """Prepare.
-
-        Args:
-            folder: For the list, and for spaces of people without an account.
-            settings: Of the service.
-            relay: Provides the environment of each space, without the credentials that it holds.
-            owners: Whose they are.
-        """
         self._folder = folder
         self._settings = settings
         self._relay = relay
@@ -79,7 +71,7 @@ class RunningSpaces:
         self._watching: asyncio.Task[None] | None = None
 
     def begin(self) -> None:
-        """Start the spaces that ran before, and look after all from now on."""
+        """Start the spaces that were running before, and begin monitoring."""
         names = [
             *read_names(self._folder / RUNNING),
             *self._settings[HubSettings].listening_spaces(),
@@ -88,7 +80,7 @@ class RunningSpaces:
         self._watching = asyncio.get_running_loop().create_task(self._watch(names))
 
     async def place(self, name: str) -> ServerPlace:
-        """Return where the server of a space is; it is started when it does not run.
+        """Return the address of a space's server, starting it if needed.
 
         Raises:
             VgdError: It cannot be started.
@@ -105,14 +97,11 @@ class RunningSpaces:
             return space.server.place
 
     def places(self) -> dict[str, ServerPlace]:
-        """Return where the running spaces are, by name; none is started or kept awake by it."""
+        """Return the addresses of the running spaces, without resetting their idle timers."""
         return {name: s.server.place for name, s in self._spaces.items() if s.server is not None}
 
     async def close(self) -> None:
-        """Stop all; what they have to do goes on the next time.
-
-        While the hub restarts their workers are left, which go on with the flows meanwhile.
-        """
+        """Stop all spaces. During a hub restart, their workers keep running the flows."""
         await cancel_and_wait(self._watching)
         # pods outlive the service
         servers = [s.server for s in self._spaces.values() if isinstance(s.server, HeadlessServer)]
@@ -148,12 +137,12 @@ class RunningSpaces:
         for name in before:
             await self._keep(name)
             self._starting.discard(name)
-        # a failure must not end the loop, or nobody who leaves would be noticed again
+        # A failure must not end the loop, or removed users would go unnoticed.
         interval_s = self._settings[HubSettings].hub_look_every_s
         await every(interval_s, self._look, log_failure="Space maintenance failed")
 
     async def _look(self) -> None:
-        """Lock the spaces of who has left, end what nobody may run, and let idle spaces rest."""
+        """Lock removed owners' spaces, enforce revoked roles, and stop idle spaces."""
         hub = self._settings[HubSettings]
         places = self.places()
         await self._owners.renew(places)
@@ -189,7 +178,7 @@ class RunningSpaces:
                 await self._rest(space)
 
     async def _lock(self, name: str) -> None:
-        """Stop the space of somebody who left, jobs and deployments included, and keep it shut."""
+        """Stop and lock a removed owner's space, including its jobs and deployments."""
         space = self._spaces.setdefault(name, _Space())
         async with space.lock:
             try:
@@ -229,13 +218,13 @@ class RunningSpaces:
     async def _write(self) -> None:
         async with self._writing:
             running = {name for name, space in self._spaces.items() if space.server is not None}
-            # with those of before whose turn has not come: the service may end before it does
+            # Include spaces that are still waiting to start, in case the service stops first.
             await asyncio.to_thread(write_names, self._folder / RUNNING, running | self._starting)
             await asyncio.to_thread(write_names, self._folder / KNOWN, set(self._known))
 
 
 def _has_work(place: ServerPlace) -> bool:
-    """Tell whether a space has jobs or deployments, or does not say."""
+    """Return whether a space has jobs or deployments; True if it does not respond."""
     try:
         with Client(place.url, place.token) as client:
             return any(not job["paused"] for job in client.jobs()) or bool(client.deployments())

@@ -1,4 +1,4 @@
-"""The routes of a space's API that the service answers itself: shares, and where one belongs."""
+"""The space API routes that the service handles itself: shares and memberships."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class _InSpace(FromHub):
     _who = _space = ""
 
     async def member(self, space: str, permission: str) -> tuple[User, Person]:
-        """Return who asks; refuse who lacks a permission in the whole of a space."""
+        """Return the requesting user, who must have a space-wide permission."""
         self._space = space
         user = await self.api_user()
         self._who = user["name"]
@@ -42,7 +42,7 @@ class _InSpace(FromHub):
         return user, person
 
     def on_finish(self) -> None:
-        """Note a refused change; `Sharing` notes the others."""
+        """Audit a rejected change; `Sharing` audits the others."""
         if self.request.method != "GET" and self.get_status() >= 400:
             running: RunningSpaces = self.settings["vgd_spaces"]
             running.audit.note(
@@ -59,7 +59,7 @@ class BelongingHandler(_InSpace):
     """``/spaces``: the same in every space."""
 
     async def get(self, space: str) -> None:
-        """Return the spaces that somebody belongs in, and what is shared with them."""
+        """Return the user's spaces and received shares."""
         user = await self.api_user()
         if "spaces:read" not in self.role_of(user):
             raise web.HTTPError(403, refusal("spaces:read"))
@@ -67,7 +67,7 @@ class BelongingHandler(_InSpace):
 
 
 def belonging(handler: FromHub, user: User) -> dict[str, Any]:
-    """Return somebody's spaces, what others share with them, and where reports are opened."""
+    """Return a user's spaces, their received shares, and the base URL of reports."""
     role = handler.role_of(user)
     shared = [
         share.model_dump()
@@ -134,7 +134,7 @@ class SharesHandler(_InSpace):
             )
 
     async def _title(self, space: str, plan: SharePlan) -> str:
-        """Return what people call a thing; refuse one that is not there."""
+        """Return an item's display name; raise `FlowError` if it does not exist."""
         kind = "job" if plan.kind == "report" else plan.kind
         path = f"{kind}s/{quote(plan.name, safe='/' if kind == 'flow' else '')}"
         thing = await self.look_up(space, path)

@@ -1,4 +1,4 @@
-"""The shares of a running service: every change is audited, and counts at once."""
+"""Stores and manages the hub's shares. Changes are audited and take effect immediately."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait, every
 
 LOOK_EVERY_S = 15.0
-"""How often the hub is asked whether the people of the shares are still there."""
+"""How often to check that the owners and recipients of shares still exist."""
 
 logger = logging.getLogger("vgd_server.hub.sharing")  # logging configurations name it
 
@@ -28,7 +28,7 @@ class Directory(Protocol):
 
 
 class Watcher(Protocol):
-    """An open WebSocket; it ends when it would not be opened with the same rights any more."""
+    """An open WebSocket that closes when its user's permissions change."""
 
     def check_shares(self) -> None:
         """Look at the shares again."""
@@ -38,12 +38,7 @@ class Watcher(Protocol):
 
 
 class Sharing:
-    """Gives and withdraws shares. All calls on one loop.
-
-    Attributes:
-        directory: Who is there.
-        watchers: The open WebSockets.
-    """
+    """Grants and revokes shares. Call all methods on one event loop."""
 
     def __init__(self, folder: Path, directory: Directory, audit: AuditLog) -> None:
         """Read the shares of the service's folder; raises as `Shares` does."""
@@ -58,7 +53,7 @@ class Sharing:
         return self._shares.all()
 
     async def give(self, share: Share, *, address: str) -> None:
-        """Keep a share, in place of one of the same thing with the same receiver."""
+        """Store a share, replacing any for the same item and recipient."""
         before = await asyncio.to_thread(self._shares.put, share)
         was = f" (before: to {before.may})" if before else ""
         self._note(f"shared {_text(share)}{was}", before, share, share.by, address)
@@ -73,7 +68,7 @@ class Sharing:
         return withdrawn
 
     async def forget(self, space: str, thing: Thing, *, who: str) -> None:
-        """Withdraw the shares of a deleted thing: a new one of that name is not shared."""
+        """Revoke a deleted item's shares, so that a new item with its name is not shared."""
         things = {thing, ("report", thing[1])} if thing[0] == "job" else {thing}
         await self.withdraw(
             lambda share: share.space == space and (share.kind, share.name) in things,
@@ -102,7 +97,7 @@ class Sharing:
             self._note(f"shared {_text(after)}: it was {before.name}", before, after, who, "")
 
     async def forget_who_left(self) -> None:
-        """Withdraw shares of and for those whom the hub has no more: nobody inherits by a name."""
+        """Revoke the shares of and for removed users, so that no namesake inherits them."""
         names = {name for share in self.all() for name in (share.space, share.to)}
         if left := set(await self.directory.left(names) if names else ()):
             await self.withdraw(
@@ -112,15 +107,14 @@ class Sharing:
             )
 
     def begin(self) -> None:
-        """Look after the shares from now on."""
+        """Start checking periodically for removed users."""
         self._watching = asyncio.get_running_loop().create_task(every(LOOK_EVERY_S, self._watch))
 
     async def close(self) -> None:
-        """Stop looking."""
         await cancel_and_wait(self._watching)
 
     async def _watch(self) -> None:
-        # the hub tells nobody whom it deletes
+        # The hub does not announce deleted users.
         try:
             await self.forget_who_left()
         except VgdError as error:
@@ -145,7 +139,7 @@ class Sharing:
             watcher.check_shares()
 
     async def check_watchers(self) -> None:
-        """End the WebSockets of those whom the hub has given other groups or roles meanwhile."""
+        """Close the WebSockets of users whose groups or roles have changed."""
         await asyncio.gather(*(watcher.check_user() for watcher in tuple(self.watchers)))
 
 

@@ -41,7 +41,7 @@ START_LIMIT_S = 300.0
 _TOKEN = "VGD_SERVER_TOKEN"  # noqa: S105 - the name of a variable
 
 _PATHS = ("VGD_HUB_LIMITS", "VGD_SPACE_POD", "VGD_SPACES_DIR", "VGD_STATE_DIR")
-"""Of the service's own pod; a space has no such files, and would be replaced when they move."""
+"""Paths in the service's pod. A space lacks these files, and would restart if they moved."""
 
 logger = logging.getLogger("vgd_server.hub.space_pods")  # logging configurations name it
 
@@ -88,7 +88,7 @@ class SpacePods:
         self._options = chart_options(self._spec["template"])
 
     async def mark_outdated(self, spaces: Mapping[str, object]) -> None:
-        """Have the spaces started again whose owners have got or lost a volume."""
+        """Mark spaces for restart if their owners have gained or lost a volume."""
         if not self._options.get("userClaims") or not spaces:
             return
         try:
@@ -107,7 +107,7 @@ class SpacePods:
         return user_claims(await api.items("PersistentVolumeClaim", "component=singleuser-storage"))
 
     def start(self, space: str, service: Mapping[str, str], own: Mapping[str, str]) -> SpacePod:
-        """Return a space when it answers; one that runs as it should is left alone. Blocks.
+        """Create or update a space's pod, and block until it responds.
 
         Args:
             space: Its name.
@@ -218,7 +218,7 @@ def mount_user_claim(template: Json, user: str, claim: str) -> None:
 
 
 def slug(name: str, length: int) -> str:
-    """Return a name as Kubernetes takes it, a different one for each; KubeSpawner's "safe" scheme.
+    """Return a unique, valid Kubernetes name, using KubeSpawner's "safe" scheme.
 
     >>> slug("ada", 48), slug("Ada@plant.org", 48)[:16], slug("@1", 48)[:6]
     ('ada', 'ada-plant-org---', 'x-1---')

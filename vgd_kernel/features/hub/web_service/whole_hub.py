@@ -1,6 +1,6 @@
-"""``/hub/vgd/api/…``: audit log, use and limits of all spaces, for administrators.
+"""``/hub/vgd/api/…``: administrators' routes for the audit log, usage and limits of a hub.
 
-The routes and their answers are those of a server, so the same client asks both.
+The routes and responses match those of a server, so the same client works for both.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ NEEDED = "spaces:change"
 
 
 class _Administering(FromHub):
-    """A request of somebody who may enter every space."""
+    """Base handler for administrators, who may access every space."""
 
     who = ""
 
@@ -40,7 +40,7 @@ class _Administering(FromHub):
         return chores
 
     async def admit(self, permission: str) -> None:
-        """Refuse who lacks a permission, or that for the spaces of others."""
+        """Reject a user who lacks ``permission`` or ``spaces:change``."""
         user = await self.api_user()
         self.who = user["name"]
         for each in (NEEDED, permission):

@@ -1,9 +1,9 @@
-"""The operator: keeps each ``VisualGridDevflow`` of a namespace running on pods of its own.
+"""The operator, which runs each ``VisualGridDevflow`` of a namespace on dedicated pods.
 
 A resource becomes a deployment on the platform's server, a StatefulSet of workers with a Service,
-and a Secret with a certificate for each pod. The operator stores nothing: every pass (`reconciler`)
-compares the resource with what Kubernetes and the server hold, so it may die at any moment.
+and a Secret with a certificate for each pod. The operator is stateless: every pass (`reconciler`)
+compares the resource with Kubernetes and the server, so it may be killed at any moment.
 
-`spec`, `document`, `scaling`, `steering`, `manifests`, `identities` and `status` decide and are
-pure. `watching` (kopf), `objects`, `sources`, `fetching`, `platform` and `deploying` do the I/O.
+`spec`, `document`, `needs`, `scaling`, `manifests`, `identities` and `status` decide without I/O.
+`watcher` (kopf), `objects`, `sources`, `fetcher`, `platform`, `deployer` and `migration` do I/O.
 """

@@ -1,7 +1,7 @@
-"""Has the server hold the flow of a resource as the newest revision of its deployment.
+"""Deploys a resource's flow as the newest revision of its deployment.
 
-A revision that somebody else deployed is replaced. One that the platform or a person went back to
-is respected, until the resource's flow changes: deploying the same again would fail the same way.
+A revision that someone else deployed is replaced. A rollback is respected until the resource's flow
+changes, because deploying the same flow again would fail the same way.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from vgd_kernel.services.secrets.intake import outline
 
 
 class Deploying:
-    """Deploys for one resource, and asks the server nothing twice."""
+    """Deploys one resource's flow, and caches the outcome to avoid repeated requests."""
 
     def __init__(self, name: str, platform: Platform) -> None:
         """Prepare."""
@@ -26,11 +26,11 @@ class Deploying:
         self._sent: tuple[Json, int] | None = None
 
     def is_ours(self, deployment: Json) -> bool:
-        """Tell whether a deployment was made for this resource, not by a person."""
+        """Return whether the operator created a deployment for this resource."""
         return bool(deployment["labels"].get(WORKER_LABEL) == self._name)
 
     def retry(self) -> None:
-        """Ask again for what was refused; call it when the server may have changed."""
+        """Clear the cached outcome; call this when the server may have changed."""
         self._settled = None
 
     async def settle(self, request: Json, deployment: Json | None) -> Condition:

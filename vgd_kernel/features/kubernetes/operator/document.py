@@ -1,4 +1,4 @@
-"""From a resource to the request that deploys its flow. Pure.
+"""Converts a resource into the request that deploys its flow. No I/O.
 
 The flow gets a comment that names the resource and holds a digest of the request's other fields.
 So the flow of a revision alone tells whether the server has what the resource asks for. The server
@@ -123,9 +123,9 @@ def _entry(node: InlineNode, index: int) -> Entry:
 
 
 def _lay_out(entries: Sequence[Entry]) -> None:
-    """Give nodes that were written by hand a position and wires.
+    """Give handwritten nodes a position and wires.
 
-    By these the platform tells a node from a config node, when it cuts a flow or starts a canary.
+    The platform uses these to distinguish nodes from config nodes, in partitions and canaries.
     """
     registry, places = installed(), itertools.count()
     for entry in entries:

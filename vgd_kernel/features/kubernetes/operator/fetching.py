@@ -21,21 +21,21 @@ from vgd_kernel.system.process import PIPE, kill_group, start
 MOST_REDIRECTS = 5
 
 REPOSITORY_FACTOR = 25
-"""One commit may be so many times the largest flow. Most hosts send its folders and our file alone;
-a plain one sends every file."""
+"""The size limit of a commit, as a multiple of the flow limit. Most hosts send only the trees and
+the requested file, but a basic one sends every file."""
 
 MEASURE_EVERY_S = 0.05
 
 
 @dataclass(frozen=True, slots=True)
 class Fetcher:
-    """Every method raises `ResourceError`.
+    """Downloads flow files. Every method raises `ResourceError` on failure.
 
     Attributes:
-        limit_bytes: Largest flow.
-        limit_s: Time for all of one fetch.
-        hosts: Patterns of the hosts that may be asked.
-        variables: Environment of git, with proxies and certificates.
+        limit_bytes: The maximum flow size.
+        limit_s: The total timeout of one fetch.
+        hosts: Patterns of the allowed hosts.
+        variables: The environment for git, with proxies and certificates.
     """
 
     limit_bytes: int

@@ -1,4 +1,4 @@
-"""Which pods of a flow need a new certificate, and what their Secret holds then. Pure.
+"""Decides which pods need a new certificate, and builds their Secret. No I/O.
 
 The server is the authority, and renews the certificate of a running worker over its link. The
 Secret is what a container starts with, so it is renewed as well, after half of a lifetime.

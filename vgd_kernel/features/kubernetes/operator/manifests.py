@@ -1,7 +1,4 @@
-"""The objects that a resource owns. Pure.
-
-The chart gives the template of a worker's pod; here it gets what belongs to one flow.
-"""
+"""Builds the Kubernetes objects that a resource owns, from the chart's pod template. No I/O."""
 
 from __future__ import annotations
 
@@ -20,7 +17,7 @@ from vgd_kernel.features.kubernetes.operator.spec import FlowSpec, ResourceError
 FLOW_LABEL = "visualgriddev.io/flow"
 
 PART_OF = {"app.kubernetes.io/part-of": "visualgriddev"}
-"""On all that the chart and the operator make; a flow may not refer to such a Secret."""
+"""The label on everything that the chart and operator create. Flows may not use such Secrets."""
 
 TRANSFER_LABEL = "visualgriddev.io/transfer"
 
@@ -49,7 +46,7 @@ def pod_name(flow: str, ordinal: int) -> str:
 
 
 def ordinal_of(flow: str, worker: str) -> int | None:
-    """Return which pod of a flow a worker is; None for all others.
+    """Return a worker's pod ordinal, or None if it is not one of the flow's pods.
 
     >>> ordinal_of("a", "flow-a-12"), ordinal_of("a", "flow-a-1-2")
     (12, None)
@@ -110,15 +107,15 @@ def stateful_set(
     needs: Needs | None = None,
     claim: Json | None = None,
 ) -> Json:
-    """Return the workers of a flow.
+    """Return the StatefulSet of a flow's workers.
 
     Args:
-        resource: Their owner.
-        spec: Of the resource.
-        template: Of a pod, as the chart gives it; the worker is its first container.
-        pods: How many.
-        digest: Of the secrets and the authority; pods are replaced when it changes.
-        needs: Of the flow.
+        resource: The owning resource.
+        spec: The resource's parsed spec.
+        template: The chart's pod template; the worker is its first container.
+        pods: The number of pods.
+        digest: A hash of the secrets and the authority; pods are replaced when it changes.
+        needs: The flow's requirements.
         claim: The template of each pod's volume; None for an ``emptyDir``.
     """
     needs = needs or Needs()

@@ -1,4 +1,4 @@
-"""What a flow needs of its pods, read from its document. Pure."""
+"""Derives a flow's storage and network requirements from its document. No I/O."""
 
 from __future__ import annotations
 

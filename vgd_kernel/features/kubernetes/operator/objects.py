@@ -1,7 +1,6 @@
-"""The objects that one flow has looked at, remembered until a watch says that they changed.
+"""A cache of the Kubernetes objects that one flow has read, invalidated by watch events.
 
-A watch only ever makes us read again. An event that it misses costs time until the next `forget`,
-and never leads to a wrong decision that stays.
+An event only triggers a new read, so a missed event merely delays a decision until `forget`.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ Key = tuple[str, str]
 
 
 class Objects:
-    """Reads and writes for one task."""
+    """A caching API client for use by a single task."""
 
     def __init__(self, api: KubernetesApi) -> None:
         """Remember nothing yet."""
@@ -25,7 +24,7 @@ class Objects:
         self._applied: dict[Key, tuple[Json, Any]] = {}
 
     def notice(self, kind: str, metadata: Mapping[str, Any]) -> bool:
-        """Hear of a change; tell whether it is news about an object of ours."""
+        """Handle a watch event, and return whether it invalidated a cached object."""
         key = kind, metadata["name"]
         if key == self._in_flight:  # the answer may be older than this event
             self._in_flight = None
@@ -39,7 +38,7 @@ class Objects:
         return True
 
     def forget(self) -> None:
-        """Have everything read again."""
+        """Clear the cache."""
         self._objects.clear()
 
     async def get(self, kind: str, name: str) -> Json | None:
@@ -49,7 +48,7 @@ class Objects:
         return await self._remember((kind, name), self._api.get(kind, name))
 
     async def apply(self, manifest: Json) -> None:
-        """Apply a manifest, unless we did and nobody has changed the object since."""
+        """Apply a manifest, unless it was already applied and the object is unchanged."""
         key = manifest["kind"], manifest["metadata"]["name"]
         if self._applied.get(key) != (manifest, _version(await self.get(*key))):
             applied = await self._remember(key, self._api.apply(manifest))
