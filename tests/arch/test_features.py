@@ -154,7 +154,7 @@ import asyncio, json, sys
 import vgd_kernel as vgd
 flow = vgd.Flow("flow")
 heavy = sorted({"dask", "distributed", "httpx", "pandas", "anywidget"} & set(sys.modules))
-from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.notebook.canvas_backend import Desk
 from vgd_kernel.services.inspection import read_only_questions
 flow.add("greet", id="greet") >> flow.add("debug", id="out")
 canvas = asyncio.run(Desk(flow, print).questions.answer("greet.canvas", {}))

@@ -16,7 +16,7 @@ from pycrdt import Doc, Map
 
 from vgd_kernel import Flow
 from vgd_kernel.notebook import base_flow
-from vgd_kernel.notebook.drawn import drafts, keeping, notebook, page
+from vgd_kernel.notebook.drawn import drafts, notebook, store
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
 from vgd_kernel.notebook.output import saved_output
 from vgd_kernel.notebook.ysync import roots
@@ -58,14 +58,14 @@ class Kernel:
     def restart(self) -> None:
         end_kernel()
         self._patch.setattr(comm, "create_comm", self._open_comm)
-        for module in (base_flow, keeping):
+        for module in (base_flow, store):
             self._patch.setattr(module, "this_notebook", self._notebook)
 
     def _notebook(self) -> Notebook:
         return Notebook(self.folder, self.file).current()
 
     def _open_comm(self, **options: Any) -> Any:
-        is_ours = options.get("comm_id") == page.COMM_ID
+        is_ours = options.get("comm_id") == store.COMM_ID
         return SimpleNamespace(send=self._receive) if is_ours else _create_comm(**options)
 
     def _receive(self, data: Mapping[str, Any]) -> None:
@@ -97,10 +97,10 @@ _create_comm = comm.create_comm
 
 
 def end_kernel() -> None:
-    keeping._flush_all()
-    for drawn in list(keeping._shown):
-        drawn.keeping.hand_over()
-    for memory in (page._sent, drafts._unwritten, notebook._inodes):
+    store._flush_all()
+    for drawn in list(store._shown):
+        drawn.store.hand_over()
+    for memory in (store._sent, drafts._unwritten, notebook._inodes):
         memory.clear()
 
 
@@ -110,14 +110,14 @@ def execute(
     """Run a cell; return its value and its outputs."""
     outputs = []
     with monkeypatch.context() as patch:
-        for module in (base_flow, keeping, notebook):
+        for module in (base_flow, store, notebook):
             patch.setattr(module, "running_cell", lambda: cell)
         value = build()
         if isinstance(value, Flow):
             value.take_edits()
             if show:
                 outputs.append({"data": json.loads(json.dumps(saved_output(value)))})
-        keeping._settle_all()
+        store._settle_all()
     return value, outputs
 
 

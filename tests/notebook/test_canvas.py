@@ -7,7 +7,7 @@ from contextlib import closing
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 
 
 class Browser:
@@ -73,7 +73,7 @@ def test_a_chart_that_was_drawn_before_the_canvas_opened_is_shown(flow, has_stop
     if has_stopped:
         run.stop()
     frames = queue.Queue()
-    with closing(Desk(flow, frames.put)):
+    with closing(CanvasBackend(flow, frames.put)):
         while (frame := frames.get(timeout=60))["kind"] != "live":
             pass
     (event,) = (each for each in frame["events"] if each["kind"] != "debug")

@@ -6,7 +6,7 @@ import pytest
 from waiting import wait_until
 
 from vgd_kernel import Flow, LiveRun
-from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 
 
 def leave_block(flow):
@@ -21,7 +21,7 @@ def leave_block(flow):
 def test_the_canvas_is_told_once_that_the_run_has_stopped(stop, is_shown_first):
     flow, frames = Flow(), []
     flow.add("inject") >> flow.add("debug")
-    steps = [lambda: flow.serve(Desk(flow, frames.append)), flow.run]
+    steps = [lambda: flow.serve(CanvasBackend(flow, frames.append)), flow.run]
     for step in steps if is_shown_first else reversed(steps):
         step()
     stop(flow)
@@ -40,7 +40,7 @@ def test_a_canvas_gets_the_events_from_before_it_followed_the_run(is_shown_first
         stream(run, *arguments)
 
     monkeypatch.setattr(LiveRun, "stream", stream_late)
-    steps = [lambda: flow.serve(Desk(flow, frames.append)), flow.run]
+    steps = [lambda: flow.serve(CanvasBackend(flow, frames.append)), flow.run]
     for step in steps if is_shown_first else reversed(steps):
         step()
     flow.stop()

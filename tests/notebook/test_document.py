@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from vgd_kernel.notebook.document import TARGET, FlowDocumentDesk, register
+from vgd_kernel.notebook.document import TARGET, DocumentSession, register
 from vgd_kernel.notebook.loop import engine_loop
 
 FLOW = [
@@ -123,7 +123,7 @@ def test_the_folder_of_a_run_follows_a_document_that_is_moved(tmp_path, monkeypa
     for name in ("flows", "other"):
         (tmp_path / name).mkdir()
     monkeypatch.chdir(tmp_path / "flows")  # where the server starts its kernel
-    desk = FlowDocumentDesk("flows/first.flow.json", lambda desk, path: None)
-    desk.receive({"kind": "renamed", "path": "other/first.flow.json"})
-    desk.desk.close()
-    assert desk.flow.source_file() == tmp_path / "other" / "first.flow.json"
+    session = DocumentSession("flows/first.flow.json", lambda session, path: None)
+    session.receive({"kind": "renamed", "path": "other/first.flow.json"})
+    session.backend.close()
+    assert session.flow.source_file() == tmp_path / "other" / "first.flow.json"

@@ -203,10 +203,10 @@ def test_the_canvas_hears_how_many_edits_are_kept_also_one_that_comes_later(kern
     hand.set("one", x=1, y=2)
     hand.delete("start")
     kernel.cell(lambda: None, "b")
-    frame = {"kind": "kept", "edits": 2, "key": flow._drawn.keeping.record.key, "missing": ""}
+    frame = {"kind": "kept", "edits": 2, "key": flow._tracker.store.record.key, "missing": ""}
     assert [each for each in hand.frames if each["kind"] == "kept"] == [frame]
     assert frame in flow.canvas.widget._shown.frames()
-    assert flow._drawn.summary() == {"edits": 2}
+    assert flow._tracker.summary() == {"edits": 2}
 
 
 def test_discarded_edits_stay_discarded_though_an_older_output_has_them(kernel):
@@ -236,7 +236,7 @@ def test_an_edit_that_has_not_reached_the_page_survives_an_autosave(kernel):
 def test_a_copy_does_not_overwrite_the_flow_file_that_the_original_loads(kernel):
     source = 'flow = Flow("first")\nflow.replace(Flow.load("first.flow.json"))\nflow'
     (kernel.folder / "first.flow.json").write_text("[]")
-    keeping = kernel.cell(first(), "a", source)._drawn.keeping
+    keeping = kernel.cell(first(), "a", source)._tracker.store
     kernel.save()
     assert keeping.flow_file(source).name == "first.flow.json"
     (kernel.folder / "copy.ipynb").write_bytes(kernel.file.read_bytes())

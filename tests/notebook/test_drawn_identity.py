@@ -4,7 +4,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel import Flow
-from vgd_kernel.notebook.drawn.identity import Mark, follow
+from vgd_kernel.notebook.drawn.identity import Fingerprint, follow
 
 TYPES = ("debug", "delay", "function", "comment")
 
@@ -63,7 +63,7 @@ def test_edits_follow_their_nodes(kernel, programs, data):
             flow.wire(id, "new")
     kernel.restart()
     flow = kernel.cell(build(after), "a", show=False)
-    assert not flow._drawn.conflicts
+    assert not flow._tracker.conflicts
     for entry in flow:
         if entry.get("own") is not None:
             drawn = f"drawn {entry['own']}" if entry["own"] in edited else ""
@@ -80,7 +80,7 @@ def test_edits_follow_their_nodes(kernel, programs, data):
 )
 def test_every_old_node_becomes_at_most_one_new_node_of_its_type(old, new):
     def marks(letters):
-        return [Mark(f"{i}{each}", each, "", "") for i, each in enumerate(letters)]
+        return [Fingerprint(f"{i}{each}", each, "", "") for i, each in enumerate(letters)]
 
     ids = follow(marks(old), marks(new))
     assert len(set(ids.values())) == len(ids)
@@ -90,7 +90,7 @@ def test_every_old_node_becomes_at_most_one_new_node_of_its_type(old, new):
 
 def test_nodes_that_are_set_alike_follow_by_their_order():
     def marks(*ids):
-        return [Mark(id, id.split("-")[0], "", "") for id in ids]
+        return [Fingerprint(id, id.split("-")[0], "", "") for id in ids]
 
     old = marks("inject", "debug", "delay", "debug-2")
     new = marks("debug", "inject", "debug-2", "delay", "debug-3")

@@ -15,7 +15,7 @@ from drawing import Hand, Kernel, end_kernel, execute
 from vgd_kernel.features.jobs.running.cache import key_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook import base_flow
-from vgd_kernel.notebook.drawn import keeping, ownership
+from vgd_kernel.notebook.drawn import ownership, store
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
 from vgd_kernel.papermill_engine import _excerpt
 
@@ -242,7 +242,7 @@ def test_an_unnamed_notebook_takes_no_changes_of_one_that_resembles_it(notebooks
 
 def test_notebooks_of_one_command_run_only_if_they_agree(notebooks, monkeypatch):
     files = (notebooks / "a.ipynb", notebooks / "b.ipynb")
-    for module in (keeping, ownership):
+    for module in (store, ownership):
         monkeypatch.setattr(module, "launched_notebooks", lambda: files)
     with pytest.raises(FlowError, match=r"Execute the notebooks one at a time\.$"):
         limit(unattended(monkeypatch, Notebook(notebooks), {})[0])
@@ -319,7 +319,7 @@ def test_changed_code_and_parameters_are_not_taken_for_canvas_changes(released, 
     with pytest.raises(FlowError, match="copy it next to the notebook"):
         limit(flow)
 
-    monkeypatch.setattr(keeping, "injected_values", lambda: ["25"])
+    monkeypatch.setattr(store, "injected_values", lambda: ["25"])
     changed = SOURCE.replace('"0"', '"25"')
     flow, _ = unattended(monkeypatch, Notebook(file.parent, file), origin, changed)
     with pytest.raises(FlowError, match="copy it next to the notebook"):

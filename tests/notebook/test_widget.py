@@ -9,8 +9,7 @@ from pycrdt import Doc, Map
 
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Change, FlowDocument
-from vgd_kernel.notebook.pages import TARGET
-from vgd_kernel.notebook.widget import FlowWidget
+from vgd_kernel.notebook.widget import TARGET, FlowWidget
 from vgd_kernel.notebook.ysync import FlowSync, read_entries, roots
 
 FIXTURE = Path(__file__).parents[1] / "web" / "fixtures" / "canonical.json"

@@ -18,7 +18,7 @@ from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.jobs.run_history.graph import Graph
 from vgd_kernel.features.jobs.running.cache import key_of
 from vgd_kernel.model import installed
-from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.system import live_files
 
 COUNT = """
@@ -47,8 +47,8 @@ def add_row(tmp_path, monkeypatch):
 def table_on_a_canvas():
     flow = Flow("rows")
     flow.read_table("a.db*").debug()
-    flow.serve(desk := Desk(flow, lambda frame: None))
-    desk.command({"command": "run"})
+    flow.serve(backend := CanvasBackend(flow, lambda frame: None))
+    backend.command({"command": "run"})
     with flow.live as run:
         assert run.wait(120)
         return len(run.values()[0])

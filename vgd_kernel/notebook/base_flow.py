@@ -54,8 +54,8 @@ from vgd_kernel.system.files import write_atomic
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas import Canvas
-    from vgd_kernel.notebook.desk import Desk
-    from vgd_kernel.notebook.drawn.drawn import Drawn
+    from vgd_kernel.notebook.canvas_backend import CanvasBackend
+    from vgd_kernel.notebook.drawn.tracker import EditTracker
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun, State
     from vgd_kernel.notebook.recording import FlowRecording
@@ -77,7 +77,7 @@ class BaseFlow(FlowDocument):
     name: str
     path: Path | None
     registry: Registry
-    _drawn: Drawn | None = None
+    _tracker: EditTracker | None = None
 
     def __init__(
         self,
@@ -102,7 +102,7 @@ class BaseFlow(FlowDocument):
         self._run: LiveRun | None = None
         self._inspection: Inspection | None = None
         self._canvas: Canvas | None = None
-        self._desk: Desk | None = None
+        self._backend: CanvasBackend | None = None
         self._loaded: Path | None = None
         self._generated: Path | None = None  # `path`, if a feature chose it and not the user
         self._file: tuple[Path, Path] | None = None  # `path` as it was set, and made absolute
@@ -169,8 +169,8 @@ class BaseFlow(FlowDocument):
         write_atomic(file, self._shareable(file).to_json().encode())
         self.path, self._file, self._generated = file, None, None
         self.source_file()
-        if self._drawn is not None and self._loaded and file.resolve() == self._loaded.resolve():
-            self._drawn.adopt()
+        if self._tracker is not None and self._loaded and file.resolve() == self._loaded.resolve():
+            self._tracker.adopt()
         return file
 
     def source_file(self) -> Path | None:
@@ -442,10 +442,10 @@ class BaseFlow(FlowDocument):
 
     def _type_name(self, cls: type[Node]) -> str:
         """Return the name under which this flow's registry has a class."""
-        name, known = cls.spec.type, self.registry.get(cls.spec.type)
+        name, registered = cls.spec.type, self.registry.get(cls.spec.type)
         if builtin_type(cls):
-            return name if known is cls else self.registry.builtin_name(name)
-        if known is None or (builtin_type(known) and not issubclass(cls, known)):
+            return name if registered is cls else self.registry.builtin_name(name)
+        if registered is None or (builtin_type(registered) and not issubclass(cls, registered)):
             raise UnknownNodeError(
                 f'The node type "{name}" of {cls.__module__} is not registered. Add it with '
                 f"installed().add({cls.__name__}), or install its package."
@@ -471,7 +471,7 @@ class BaseFlow(FlowDocument):
     def edits(self) -> FlowEdits:
         """The canvas changes made since the code built the flow."""
         self.take_edits()
-        return FlowEdits(self._drawn)
+        return FlowEdits(self._tracker)
 
     def settle(self) -> None:
         """Merge the code and canvas changes before the flow is run or exported.
@@ -481,29 +481,29 @@ class BaseFlow(FlowDocument):
                 changes cannot be read, or it is unclear which ones belong to this notebook.
         """
         self.take_edits()
-        if self._drawn is not None:
-            self._drawn.refuse()
+        if self._tracker is not None:
+            self._tracker.refuse()
 
     def take_edits(self) -> None:
         """Apply the canvas changes to the flow, including those from earlier sessions."""
-        if self._drawn is None:
+        if self._tracker is None:
             notebook = this_notebook()
             if notebook is None:
                 return
-            from vgd_kernel.notebook.drawn.drawn import Drawn
+            from vgd_kernel.notebook.drawn.tracker import EditTracker
 
-            self._drawn = Drawn(cast("Flow", self), notebook)
-        self._drawn.settle()
+            self._tracker = EditTracker(cast("Flow", self), notebook)
+        self._tracker.settle()
 
     def find(self, id_or_name: str | NodeId) -> Mapping[str, Any]:
         """Return the entry with this ID or name; see `FlowDocument.find`."""
         id_or_name = id_or_name.id if isinstance(id_or_name, NodeId) else id_or_name
-        return super().find(self._drawn.id_of(id_or_name) if self._drawn else id_or_name)
+        return super().find(self._tracker.id_of(id_or_name) if self._tracker else id_or_name)
 
     def entry(self, id: str) -> Mapping[str, Any]:
         """Return the entry with this ID; see `FlowDocument.entry`."""
-        if self._drawn is not None and id not in self:
-            self._drawn.bring_back(id)
+        if self._tracker is not None and id not in self:
+            self._tracker.bring_back(id)
         return super().entry(id)
 
     def insert(self, entry: Mapping[str, Any], *, index: int = -1) -> None:
@@ -515,24 +515,24 @@ class BaseFlow(FlowDocument):
         """Set or remove fields of an entry; see `FlowDocument.update`."""
         self._note_cell()
         super().update(id, fields, remove=remove)
-        if self._drawn is not None:
-            self._drawn.say(id, fields)
+        if self._tracker is not None:
+            self._tracker.record_fields(id, fields)
 
     def _note_cell(self) -> None:
-        if self._drawn is None or not self._drawn.is_merging:
+        if self._tracker is None or not self._tracker.is_merging:
             self._built_in = running_cell() or self._built_in
 
     def is_taken(self, id: str) -> bool:
         """Return whether this ID is in use, in the flow or in what the code built."""
-        return id in self or (self._drawn is not None and id in self._drawn.code)
+        return id in self or (self._tracker is not None and id in self._tracker.code)
 
     @contextmanager
     def drawing(self) -> Iterator[None]:
         """Record changes as canvas changes, which rerunning the cells does not recreate."""
-        if self._drawn is None:
+        if self._tracker is None:
             yield
             return
-        with self._drawn.by_hand():
+        with self._tracker.by_hand():
             yield
 
     # Revisions
@@ -637,16 +637,16 @@ class BaseFlow(FlowDocument):
             self.take_edits()
             self._canvas = Canvas(cast("Flow", self))
             self.serve(self._canvas)
-            if self._drawn is not None:
-                self._drawn.shown()
+            if self._tracker is not None:
+                self._tracker.shown()
             else:
                 self._canvas.post(NOT_SAVED)
         reconnect(self._canvas.widget)
         return self._canvas
 
-    def serve(self, desk: Desk) -> None:
+    def serve(self, desk: CanvasBackend) -> None:
         """Notify a canvas backend of this flow's future runs."""
-        self._desk = desk
+        self._backend = desk
 
     def _repr_mimebundle_(self, **_: Any) -> tuple[dict[str, Any], dict[str, Any]]:
         """Show the canvas, falling back to an SVG and then to plain text."""
@@ -716,8 +716,8 @@ class BaseFlow(FlowDocument):
             return self.run()
         if live.document.revision() != self.revision():
             live.deploy(self)
-            if self._desk is not None:
-                self._desk.started(live)  # the canvas is no longer ahead of the run
+            if self._backend is not None:
+                self._backend.started(live)  # the canvas is no longer ahead of the run
         return live
 
     def run_part(self, node: str | NodeId, part: Part = "from", msg: Any = None) -> LiveRun:
@@ -770,8 +770,8 @@ class BaseFlow(FlowDocument):
         self.stop()
         cell_runs.stop_replaced(self._cell, self.name)
         services: dict[type, Any] = {Variables: self._variables}
-        if self._desk is not None:
-            services[Results] = self._desk.freshness.results(reuses=reuses, is_part=bool(part))
+        if self._backend is not None:
+            services[Results] = self._backend.freshness.results(reuses=reuses, is_part=bool(part))
         self._run = LiveRun.start(
             document,
             self.registry,
@@ -787,8 +787,8 @@ class BaseFlow(FlowDocument):
         )
         cell_runs.register(self._cell, self.name, self._run)
         cell_runs.stop_with(self._marimo_cell, self._run)
-        if self._desk is not None:
-            self._desk.started(self._run)
+        if self._backend is not None:
+            self._backend.started(self._run)
         return self._run
 
     @property
@@ -941,8 +941,8 @@ class BaseFlow(FlowDocument):
         has changed in the same field is put back afterward.
         """
         drawn = built = self.entry(id)
-        if self._drawn is not None and id in self._drawn.code:
-            built = self._drawn.code.entry(id)
+        if self._tracker is not None and id in self._tracker.code:
+            built = self._tracker.code.entry(id)
         before, in_code, on_canvas = built.get("vgd"), _with_pin(built, pin), _with_pin(drawn, pin)
 
         def write(options: dict[str, Any] | None) -> None:

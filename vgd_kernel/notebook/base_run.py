@@ -12,7 +12,7 @@ from typing import Any
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.model.units.times import Duration, to_seconds
 
-_LOOK_EVERY_S = 0.05
+_POLL_S = 0.05
 
 
 class BaseRun:
@@ -40,7 +40,7 @@ class BaseRun:
                 if len(questions) >= count or time.monotonic() >= deadline:
                     return questions
                 show(len(questions), of=count)
-                time.sleep(_LOOK_EVERY_S)
+                time.sleep(_POLL_S)
 
     def answer(self, question: str | Mapping[str, Any], answer: Any) -> None:
         """Answer a question so that the flow can continue.

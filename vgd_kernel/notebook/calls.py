@@ -96,7 +96,7 @@ class Calls:
             sent["_linkSource"] = [{"id": id, "node": CALLER}]
         answer: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         self._open[id], unclaimed = answer, self._unclaimed
-        forget = self._run.commons.follow(id, follower) if follower else None
+        unfollow = self._run.commons.follow(id, follower) if follower else None
         watching, unmatched = None, self._unmatched
         try:
             self._run.inject(target["id"], sent)
@@ -105,7 +105,7 @@ class Calls:
             async with asyncio.timeout(timeout_s):
                 return await answer
         except TimeoutError:
-            told = self._unclaimed if self._unclaimed is not unclaimed else None
+            record = self._unclaimed if self._unclaimed is not unclaimed else None
             cause = summarize(failures(self._run.faults()))
             if not cause and self._unmatched != unmatched:
                 cause = (
@@ -116,7 +116,11 @@ class Calls:
                 f"No response from node {target['id']!r} within {timeout_s:g} s. Make sure that a "
                 "message reaches the output or a link out node in return mode, or increase "
                 "timeout_s."
-                + (f' While waiting, node "{told.name}" reported: {told.text}' if told else "")
+                + (
+                    f' While waiting, node "{record.name}" reported: {record.text}'
+                    if record
+                    else ""
+                )
                 + (f" {cause}" if cause else "")
             ) from None
         finally:
@@ -125,8 +129,8 @@ class Calls:
                 failing.cancel()
             if watching is not None:
                 watching.cancel()
-            if forget is not None:
-                forget()
+            if unfollow is not None:
+                unfollow()
                 if answer.cancelled():
                     self._run.commons.cancel(id)
 
@@ -206,9 +210,9 @@ class Calls:
     def _only(self, types: Sequence[str], what: str) -> Any:
         """Return the node of the first of these types that occurs exactly once."""
         for type_name in types:
-            found = [entry for entry in self.document if has_type(entry, type_name)]
-            if len(found) == 1:
-                return found[0]
+            matches = [entry for entry in self.document if has_type(entry, type_name)]
+            if len(matches) == 1:
+                return matches[0]
         raise UnknownNodeError(
             f"The flow does not have exactly one {' or '.join(types)} node. Specify which node to "
             f"use: call(msg, {what}=NODE)."
@@ -228,9 +232,9 @@ class Calls:
         self._unmatched += not call.startswith(CALLER)
         piece = piece_of(msg)
         if answer is not None and not answer.done() and (piece is None or piece.kind == END):
-            given = clone(msg)
-            given.pop("_linkSource", None)
-            answer.set_result(given)
+            response = clone(msg)
+            response.pop("_linkSource", None)
+            answer.set_result(response)
 
     def _observe(self, event: Event) -> None:
         if isinstance(event, LogRecord) and event.level == "error":
@@ -273,9 +277,9 @@ class AnswerPieces:
                 put(answer.get("payload"))
             return answer
 
-        asking = asyncio.run_coroutine_threadsafe(call(), engine_loop().loop)
-        asking.add_done_callback(lambda asking: asking.cancelled() or put(_OVER))
-        return asking
+        future = asyncio.run_coroutine_threadsafe(call(), engine_loop().loop)
+        future.add_done_callback(lambda future: future.cancelled() or put(_OVER))
+        return future
 
     def __iter__(self) -> Iterator[Any]:
         """Yield the chunks.
@@ -284,13 +288,13 @@ class AnswerPieces:
             CallError: See `LiveRun.call`.
         """
         arrived: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        asking = self._begin(arrived.put)
+        future = self._begin(arrived.put)
         try:
             while (piece := arrived.get()) is not _OVER:
                 yield piece
-            self.answer = asking.result()
+            self.answer = future.result()
         finally:
-            asking.cancel()
+            future.cancel()
 
     async def __aiter__(self) -> AsyncIterator[Any]:
         """Yield the chunks without blocking the caller's event loop."""
@@ -300,10 +304,10 @@ class AnswerPieces:
             if not loop.is_closed():
                 loop.call_soon_threadsafe(arrived.put_nowait, piece)
 
-        asking = self._begin(put)
+        future = self._begin(put)
         try:
             while (piece := await arrived.get()) is not _OVER:
                 yield piece
-            self.answer = asking.result()
+            self.answer = future.result()
         finally:
-            asking.cancel()
+            future.cancel()

@@ -7,14 +7,14 @@ import logging
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.catalog.palette import palette
-from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.widget import FlowWidget
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
 
 
-class Canvas(Desk):
+class Canvas(CanvasBackend):
     """Shows a flow in notebook outputs and handles the user's actions there.
 
     Attributes:

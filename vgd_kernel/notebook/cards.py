@@ -29,7 +29,7 @@ CLEAR = "rgba(0,0,0,0)"
 STATE = "state"
 """The header of a column that holds states."""
 
-MOST_CHARACTERS = 160
+MAX_CHARACTERS = 160
 """The maximum length of a value in a table."""
 
 
@@ -99,7 +99,7 @@ def value_text(value: Any) -> str:
     """Return a value as one line of text: JSON, cut when it is long."""
     if not isinstance(value, str):
         value = to_line(value)
-    return value if len(value) <= MOST_CHARACTERS else f"{value[: MOST_CHARACTERS - 1]}…"
+    return value if len(value) <= MAX_CHARACTERS else f"{value[: MAX_CHARACTERS - 1]}…"
 
 
 def _cell(value: Any) -> str:

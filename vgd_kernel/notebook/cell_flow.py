@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.notebook.needed_code import NeededCode, used_by
+from vgd_kernel.notebook.dependencies import Dependencies, used_by
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 START, RESULT = "start", "result"
 """The names of the input node and of the node that shows the result."""
 
-MOST_WAITING = 1000
+MAX_WAITING = 1000
 """The number of incomplete messages that a function with several sources buffers."""
 
 
@@ -114,12 +114,12 @@ def read_functions(source: str, notebook: Mapping[str, Any] | None = None) -> li
         for each in item.names
     }
     texts |= {function.name: _text(function, source) for function in functions}
-    found = [_read(function, names, texts, notebook or {}) for function in functions]
-    taken = {name for each in found for name in each.results}
+    parsed = [_read(function, names, texts, notebook or {}) for function in functions]
+    taken = {name for each in parsed for name in each.results}
     called = {
         name for each in names for name in used_by(texts[each]) & set(names) if name != each
     } - taken
-    return _in_order([each for each in found if each.name not in called] or found)
+    return _in_order([each for each in parsed if each.name not in called] or parsed)
 
 
 def _text(function: Def, source: str) -> str:
@@ -132,18 +132,18 @@ def _read(
     arguments = function.args
     plain = len(arguments.args) - len(arguments.defaults)
     without = arguments.args[:plain], arguments.args[plain:]
-    asked, optional = ([each.arg for each in some] for some in without)
+    required, optional = ([each.arg for each in some] for some in without)
     for each, default in zip(arguments.kwonlyargs, arguments.kw_defaults, strict=True):
-        (asked if default is None else optional).append(each.arg)
+        (required if default is None else optional).append(each.arg)
     if (
         *arguments.posonlyargs, arguments.vararg, arguments.kwarg, *function.decorator_list
-    ) != (None, None) or (WHOLE in asked and len(asked) > 1):  # fmt: skip
+    ) != (None, None) or (WHOLE in required and len(required) > 1):  # fmt: skip
         raise FlowSyntaxError(
             f"Line {function.lineno}: def {function.name}({ast.unparse(arguments)}) cannot be "
             "used as a node. Use an undecorated function that takes named parameters, or only msg."
         )
     text = texts[function.name]
-    needed = NeededCode(function.name, known=(function.name,), sources=texts)
+    needed = Dependencies(function.name, known=(function.name,), sources=texts)
     needed.take(used_by(text), notebook)
     above = needed.text()
     return CellFunction(
@@ -151,9 +151,9 @@ def _read(
         source=f"{above}\n\n\n{text}" if above else text,
         waits=isinstance(function, ast.AsyncFunctionDef),
         many=_yields(function),
-        whole=asked == [WHOLE],
-        results=tuple(n for n in (*asked, *optional) if n in names and n != function.name),
-        inputs=tuple(n for n in asked if n not in (*names, WHOLE)),
+        whole=required == [WHOLE],
+        results=tuple(n for n in (*required, *optional) if n in names and n != function.name),
+        inputs=tuple(n for n in required if n not in (*names, WHOLE)),
     )
 
 
@@ -167,9 +167,9 @@ def _yields(function: ast.AST) -> bool:
 
 
 def _in_order(functions: Sequence[CellFunction]) -> list[CellFunction]:
-    left, found = list(functions), list[CellFunction]()
+    left, ordered = list(functions), list[CellFunction]()
     while left:
-        done = {function.name for function in found}
+        done = {function.name for function in ordered}
         ready = next((each for each in left if done.issuperset(each.results)), None)
         if ready is None:
             raise FlowSyntaxError(
@@ -177,8 +177,8 @@ def _in_order(functions: Sequence[CellFunction]) -> list[CellFunction]:
                 "results, so none can start. Rename a parameter to break the cycle."
             )
         left.remove(ready)
-        found.append(ready)
-    return found
+        ordered.append(ready)
+    return ordered
 
 
 def flow_of_cell(flow: Flow, source: str, notebook: Mapping[str, Any] | None = None) -> Flow:
@@ -219,15 +219,15 @@ def flow_of_cell(flow: Flow, source: str, notebook: Mapping[str, Any] | None = N
 
 def _sources(functions: Sequence[CellFunction]) -> dict[str, list[str]]:
     """Return by name the nodes that a function gets messages from."""
-    found, above = dict[str, list[str]](), START
+    sources, above = dict[str, list[str]](), START
     for function in functions:
         if function.whole:
-            found[function.name] = [above]
+            sources[function.name] = [above]
         else:
             begins = function.inputs or not function.results
-            found[function.name] = [START] * bool(begins) + list(function.results)
+            sources[function.name] = [START] * bool(begins) + list(function.results)
         above = function.name
-    return found
+    return sources
 
 
 def code_of(function: CellFunction, inputs: Sequence[str], *, joined: bool, named: bool) -> str:
@@ -245,20 +245,20 @@ def code_of(function: CellFunction, inputs: Sequence[str], *, joined: bool, name
     else:
         values = 'msg["payload"]' if not joined else "found"
         alone = not joined and (function.results or len(inputs) == 1)
-        given = ", ".join(
+        arguments = ", ".join(
             f"{each}={values}" if alone else f'{each}={values}["{each}"]'
             for each in (*function.results, *function.inputs)
         )
         body = _joining(function, inputs) if joined else []
-        body += [f"value = {_call(function, given)}", "if value is None:", "    return None"]
+        body += [f"value = {_call(function, arguments)}", "if value is None:", "    return None"]
         body += [f'msg |= {{"payload": value, "topic": "{function.name}"}}']
     head = f"{'async ' * function.waits}def {HANDLE}({WHOLE}):"
     lines = textwrap.indent("\n".join([*body, f"return {WHOLE}"]), "    ")
     return f"{function.source}\n\n\n{head}\n{lines}\n"
 
 
-def _call(function: CellFunction, given: str) -> str:
-    call = f"{function.name}({given})"
+def _call(function: CellFunction, arguments: str) -> str:
+    call = f"{function.name}({arguments})"
     if function.many:
         return f"[value async for value in {call}]" if function.waits else f"list({call})"
     return f"await {call}" if function.waits else call
@@ -266,7 +266,7 @@ def _call(function: CellFunction, given: str) -> str:
 
 def _joining(function: CellFunction, inputs: Sequence[str]) -> list[str]:
     """Return code that buffers values until all arguments for one message have arrived."""
-    wanted = ", ".join(f'"{each}"' for each in (*function.results, *function.inputs))
+    keys = ", ".join(f'"{each}"' for each in (*function.results, *function.inputs))
     results = 'found[msg["topic"]] = msg["payload"]'
     begins = f'found["{inputs[0]}"] = msg["payload"]' if len(inputs) == 1 else (
         'found |= msg["payload"]'
@@ -276,8 +276,8 @@ def _joining(function: CellFunction, inputs: Sequence[str]) -> list[str]:
     return [
         'found = state.setdefault(msg["_msgid"], {})',
         *(choice if function.inputs else [results]),
-        f"if not found.keys() >= {{{wanted}}}:",
-        f"    if len(state) > {MOST_WAITING}:",
+        f"if not found.keys() >= {{{keys}}}:",
+        f"    if len(state) > {MAX_WAITING}:",
         "        state.pop(next(iter(state)))",
         "    return None",
         'state.pop(msg["_msgid"])',

@@ -18,7 +18,7 @@ from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.system.paths import split_command
 
-STAYS = frozenset({"serve", "worker"})
+LONG_RUNNING = frozenset({"serve", "worker"})
 """Commands that run until they are stopped, so a cell would never finish."""
 
 OWN_LOOP = frozenset({"ca", "test"})
@@ -53,11 +53,11 @@ class Commands:
 
     def flows(self) -> dict[str, Flow]:
         """Return the flows that commands know: variables of the notebook, and files that ran."""
-        found = {name: flow for name, flow in self._names.items() if isinstance(flow, Flow)}
-        return {**self._opened, **{n: f for n, f in found.items() if not n.startswith("_")}}
+        variables = {name: flow for name, flow in self._names.items() if isinstance(flow, Flow)}
+        return {**self._opened, **{n: f for n, f in variables.items() if not n.startswith("_")}}
 
     def _call(self, words: list[str]) -> None:
-        if words[0] in STAYS:
+        if words[0] in LONG_RUNNING:
             print(  # noqa: T201 - command output
                 f"vgd: {words[0]} runs until it is stopped, so this cell would never finish. Run "
                 "it in a terminal."

@@ -21,10 +21,11 @@ from typing import Any, get_args
 from vgd_kernel.model import FlowDocument, Node, Registry, installed
 from vgd_kernel.model.builder.messages import MessageExpression, Property
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.notebook.chains import expression_method, node_type, receiver_before
-from vgd_kernel.notebook.node_methods import described, method_names, signature_text
-from vgd_kernel.notebook.node_ref import NodeRef
+from vgd_kernel.notebook.base_flow import BaseFlow
+from vgd_kernel.notebook.node_methods import described, method_names, signature_text, type_of
+from vgd_kernel.notebook.node_ref import Gathered, NodeRef
 
 CALLEE = re.compile(r"([\w.]+(?:\[(?:\"[^\"]*\"|'[^']*')\])?)\s*\.\s*(\w+)\s*$|(\w+)\s*$")
 """An object (a name, with or without ``["key"]``) with its method, or a function."""
@@ -138,31 +139,31 @@ class Completer:
         line = source.rpartition("\n")[2].lstrip()
         if line.startswith("%vgd "):
             words = line.split(" ")
-            begun, found = words[-1], self._command(words[1:-1])
+            prefix, candidates = words[-1], self._command(words[1:-1])
         else:
-            begun, found = self.attributes(source) or self._in_call(source)
-        return begun, [text for text in found if text.startswith(begun)]
+            prefix, candidates = self.attributes(source) or self._in_call(source)
+        return prefix, [text for text in candidates if text.startswith(prefix)]
 
     def attributes(self, source: str) -> tuple[str, list[str]] | None:
         """Return the attributes of a flow or node, if the source ends in one."""
-        begun = _ATTRIBUTE.search(source, max(0, len(source) - 200))
-        if begun is None or begun[1].startswith("_") or _scan(source)[1] is not None:
+        prefix = _ATTRIBUTE.search(source, max(0, len(source) - 200))
+        if prefix is None or prefix[1].startswith("_") or _scan(source)[1] is not None:
             return None
-        receiver = receiver_before(source[: begun.start()], self._names)
+        receiver = receiver_before(source[: prefix.start()], self._names)
         if receiver is None:
             return None
         own = NODE_ATTRIBUTES if receiver.is_node else FLOW_ATTRIBUTES
         nodes = method_names(receiver.registry, object, chained=receiver.is_node)
-        return begun[1], sorted({*nodes, *own})
+        return prefix[1], sorted({*nodes, *own})
 
     def _in_call(self, source: str) -> tuple[str, Iterable[str]]:
         call = find_open_call(source)
         if call is None:
             return "", ()
-        begun = call.word if call.text is None else call.text
+        prefix = call.word if call.text is None else call.text
         if method := self.node_method(source[: call.start]):
-            return begun, _parameters(method, call)
-        return begun, self._argument(call)
+            return prefix, _parameters(method, call)
+        return prefix, self._argument(call)
 
     def node_method(self, source: str) -> Any:
         """Return a function with the help of the node method that a source ends in, or None."""
@@ -235,11 +236,11 @@ def _parameters(method: Any, call: OpenCall) -> list[str]:
         named = [each for each in parameters if each.name == call.keyword]
         here = named if call.keyword else positional[len(call.arguments) :]
         return re.findall(r'"([^"]+)"', str(here[0].annotation)) if here else []
-    given = {argument.partition("=")[0].strip() for argument in call.arguments}
+    supplied = {argument.partition("=")[0].strip() for argument in call.arguments}
     return [
         f"{each.name}="
         for each in parameters
-        if each.default is not each.empty and each.name not in given and not call.keyword
+        if each.default is not each.empty and each.name not in supplied and not call.keyword
     ]
 
 
@@ -253,8 +254,8 @@ def _fields(cls: type[Node] | None, call: OpenCall) -> Iterable[str]:
         return [value for value in values if isinstance(value, str)]
     if call.text is not None:
         return ()
-    given = {argument.partition("=")[0].strip() for argument in call.arguments}
-    return [f"{name}=" for name in field_names(cls) if name not in given]
+    supplied = {argument.partition("=")[0].strip() for argument in call.arguments}
+    return [f"{name}=" for name in field_names(cls) if name not in supplied]
 
 
 def field_names(cls: type[Node]) -> dict[str, Any]:
@@ -286,16 +287,16 @@ def register(shell: Any) -> None:
     def match(context: Any) -> Any:
         lines = context.full_text.split("\n")[: context.cursor_line]
         source = "\n".join([*lines, context.text_until_cursor])
-        begun, found = completer.complete(source)
+        prefix, candidates = completer.complete(source)
         if completer.attributes(source):
-            methods = [SimpleCompletion(text, type="function") for text in found]
-            return {"completions": methods, "matched_fragment": begun}  # next to Jedi's
-        kept = len(begun) - len(context.token)  # IPython puts the text in place of its token
-        before, kept = context.token[: max(0, -kept)], max(0, kept)
-        completions = [SimpleCompletion(before + text[kept:], type="vgd") for text in found]
+            methods = [SimpleCompletion(text, type="function") for text in candidates]
+            return {"completions": methods, "matched_fragment": prefix}  # next to Jedi's
+        offset = len(prefix) - len(context.token)  # IPython puts the text in place of its token
+        before, offset = context.token[: max(0, -offset)], max(0, offset)
+        completions = [SimpleCompletion(before + text[offset:], type="vgd") for text in candidates]
         # A word that begins a parameter may also begin a variable.
-        is_word = bool(begun and found) and found[0].endswith("=")
-        return {"completions": completions, "suppress": bool(found) and not is_word}
+        is_word = bool(prefix and candidates) and candidates[0].endswith("=")
+        return {"completions": completions, "suppress": bool(candidates) and not is_word}
 
     shell.Completer.custom_matchers.append(match)
     if (kernel := getattr(shell, "kernel", None)) is not None:
@@ -323,3 +324,105 @@ def _with_node_methods(do_inspect: Any, completer: Completer) -> Any:
 
 def _help_reply(text: str) -> dict[str, Any]:
     return {"status": "ok", "found": True, "data": {"text/plain": text}, "metadata": {}}
+
+
+_TOKEN = re.compile(
+    r"""#[^\n]*|\"\"\".*?\"\"\"|'''.*?'''|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\w+|\S""", re.S
+)
+_GIVE_NODES = ("add", "configure", "gather", "move", "place", "set")
+
+
+@dataclass(frozen=True, slots=True)
+class Receiver:
+    """What a method is called on: a flow, or (``is_node``) an output of one of its nodes."""
+
+    registry: Registry
+    is_node: bool
+
+
+def receiver_before(source: str, names: Mapping[str, Any]) -> Receiver | None:
+    """Return the flow or node that the source's last expression evaluates to, if any.
+
+    Args:
+        source: The cell up to the dot before a method.
+        names: The notebook's variables; those that the cell assigns go first.
+    """
+    start = _expression_start(source)
+    try:
+        expression = parse_python(f"({source[start:]}\n)", mode="eval").body
+    except SyntaxError:
+        return None
+    return _receiver(expression, source[:start], names)
+
+
+def expression_method(source: str) -> Any:
+    """Return the method of an expression that a source ends in, such as ``col("a").is_in``."""
+    from vgd_kernel.notebook.drawn.cell_values import ComputedError, Values
+
+    try:
+        code = parse_python(f"({source[_expression_start(source) :]}\n)", mode="eval").body
+        method = Values((), lambda _: None).of(code) if isinstance(code, ast.Attribute) else None
+    except (AttributeError, ComputedError, FlowError, SyntaxError, TypeError, ValueError):
+        return None
+    return method if inspect.ismethod(method) else None
+
+
+def _expression_start(source: str) -> int:
+    """Return where the names, dots and brackets at the end of a source begin."""
+    tokens = [token for token in _TOKEN.finditer(source) if token[0][0] != "#"]
+    start, depth, following = len(source), 0, "."
+    for token in reversed(tokens):
+        text = token[0]
+        if not depth:
+            is_adjacent = following == "." or (following in ("(", "[") and token.end() == start)
+            is_part = text in (")", "]") or text.isidentifier()
+            if not (is_adjacent and is_part) and not (text == "." and following.isidentifier()):
+                break
+        depth += (text in (")", "]", "}")) - (text in ("(", "[", "{"))
+        start, following = token.start(), text
+    return start
+
+
+def _receiver(code: ast.expr, above: str, names: Mapping[str, Any]) -> Receiver | None:
+    match code:
+        case ast.Name(id=name):
+            return _assigned(name, above, names) or _of_value(names.get(name))
+        case ast.Call(func=ast.Name(id="Flow") | ast.Attribute(attr="Flow")):
+            return Receiver(installed(), is_node=False)
+        case ast.Subscript(value=owner) | ast.BinOp(left=owner, op=ast.RShift()):
+            before = _receiver(owner, above, names)
+            return before and Receiver(before.registry, is_node=True)
+        case ast.Call(func=ast.Attribute(value=owner, attr=method)):
+            before = _receiver(owner, above, names)
+            if before and (method in _GIVE_NODES or node_type(before, method)):
+                return Receiver(before.registry, is_node=True)
+    return None
+
+
+def _of_value(value: Any) -> Receiver | None:
+    if isinstance(value, NodeRef | Gathered):
+        return Receiver(value.flow.registry, is_node=True)
+    return Receiver(value.registry, is_node=False) if isinstance(value, BaseFlow) else None
+
+
+def _assigned(name: str, above: str, names: Mapping[str, Any]) -> Receiver | None:
+    """Return what the last assignment to a variable in the cell gives."""
+    pattern = rf"^[ \t]*(?:\w+, *)*{re.escape(name)}(?:, *\w+)* *=(?!=)"
+    for match in reversed(list(re.finditer(pattern, above, re.M))):
+        lines = above[match.end() :].split("\n")
+        for count in range(1, len(lines) + 1):
+            try:
+                code = parse_python("\n".join(lines[:count]).strip(), mode="eval").body
+            except SyntaxError:
+                continue
+            inferred, live = (
+                _receiver(code, above[: match.start()], names),
+                _of_value(names.get(name)),
+            )
+            return live if inferred and live and live.is_node == inferred.is_node else inferred
+    return None
+
+
+def node_type(receiver: Receiver, method: str) -> str | None:
+    """Return the type that a method of a flow or node adds; None for any other attribute."""
+    return type_of(receiver.registry, method, chained=receiver.is_node)

@@ -18,9 +18,9 @@ from typing import Any, Protocol
 from vgd_kernel.app import types_for
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.flow import Flow
-from vgd_kernel.notebook.shown import Shown
+from vgd_kernel.notebook.frame_cache import FrameCache
 
 TARGET = "vgd.flow"
 
@@ -53,10 +53,10 @@ class DocumentFlow(Flow):
         return self.document_file
 
 
-class FlowDocumentDesk:
+class DocumentSession:
     """The canvas backend of one document, and the pages that have it open."""
 
-    def __init__(self, path: str, renamed: Callable[[FlowDocumentDesk, str], None]) -> None:
+    def __init__(self, path: str, renamed: Callable[[DocumentSession, str], None]) -> None:
         """Start with an empty flow. ``renamed`` is called when the document's path changes."""
         self.flow = DocumentFlow(
             path.rsplit("/", 1)[-1].removesuffix(".json").removesuffix(".flow")
@@ -66,10 +66,10 @@ class FlowDocumentDesk:
         self.flow.registry = types_for(self.flow, self.flow.document_file)
         self._renamed = renamed
         self._comms: list[Comm] = []
-        self._shown = Shown()
+        self._frames = FrameCache()
         self._lock = threading.Lock()
-        self.desk = Desk(self.flow, self.post)
-        self.flow.serve(self.desk)
+        self.backend = CanvasBackend(self.flow, self.post)
+        self.flow.serve(self.backend)
 
     def _locate(self, path: str) -> None:
         """Record the document's location. The kernel's working directory does not follow it."""
@@ -82,13 +82,13 @@ class FlowDocumentDesk:
         comm.on_close(lambda msg: self._close(comm))
         with self._lock:
             self._comms.append(comm)
-            for frame in self._shown.frames():
+            for frame in self._frames.frames():
                 comm.send(frame)
 
     def post(self, frame: Mapping[str, Any]) -> None:
         """Send a frame to all pages. Safe from any thread."""
         with self._lock:
-            self._shown.take(frame)
+            self._frames.take(frame)
             for comm in self._comms:
                 comm.send(dict(frame))
 
@@ -99,11 +99,11 @@ class FlowDocumentDesk:
                 case "flow":
                     self.flow.replace(data["entries"])
                 case "draft":
-                    self.desk.freshness.edited(FlowDocument(data["entries"]))
+                    self.backend.freshness.edited(FlowDocument(data["entries"]))
                 case "command":
-                    self.desk.command(dict(data))
+                    self.backend.command(dict(data))
                 case "ask":
-                    self.desk.ask(dict(data))
+                    self.backend.ask(dict(data))
                 case "renamed":
                     self._locate(str(data["path"]))
                     self._renamed(self, str(data["path"]))
@@ -132,17 +132,17 @@ def register(shell: Any) -> None:
     manager = getattr(getattr(shell, "kernel", None), "comm_manager", None)
     if manager is None:
         return
-    desks: dict[str, FlowDocumentDesk] = {}
+    desks: dict[str, DocumentSession] = {}
 
     def opened(comm: Comm, message: Mapping[str, Any]) -> None:
         path = str(message["content"]["data"].get("path", "flow"))
         if path not in desks:
-            desks[path] = FlowDocumentDesk(path, renamed)
+            desks[path] = DocumentSession(path, renamed)
         desks[path].open(comm)
 
-    def renamed(desk: FlowDocumentDesk, path: str) -> None:
-        for old in [old for old, known in desks.items() if known is desk]:
+    def renamed(session: DocumentSession, path: str) -> None:
+        for old in [old for old, known in desks.items() if known is session]:
             del desks[old]
-        desks[path] = desk
+        desks[path] = session
 
     manager.register_target(TARGET, opened)

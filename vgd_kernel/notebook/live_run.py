@@ -61,14 +61,14 @@ _TIMED_FOR_MEDIAN = 20
 _IDLE_WAIT_S, _FIRST_VALUE_WAIT_S = 10.0, 120.0
 """How long `LiveRun.output` waits by default for an idle flow, and then for a first value."""
 
-MOST_ROWS = 12
+MAX_ROWS = 12
 """The number of nodes in a run's summary table. The busiest nodes are shown."""
 
-KEPT = 10_000
+MAX_EVENTS = 10_000
 """The number of events retained for `LiveRun.messages` and `LiveRun.logs`. Fewer are retained if
 messages are large; see `vgd_kernel.engine.debugging.buffers`."""
 
-_KEEPING: WeakValueDictionary[Path, LiveRun] = WeakValueDictionary()
+_BY_STATE_FILE: WeakValueDictionary[Path, LiveRun] = WeakValueDictionary()
 """The runs of this process that persist their state, by state file."""
 
 PostFrame = Callable[[dict[str, Any]], None]
@@ -98,7 +98,7 @@ class LiveRun(ExtendedRun):
         self.part: tuple[Part, str] | None = None
         self._registry = Registry()
         self._pins = True
-        self._kept = kept
+        self._events = kept
         self._running = True
         self._pump: asyncio.Task[None] | None = None
         self._on_stop: Callable[[], None] | None = None
@@ -133,29 +133,31 @@ class LiveRun(ExtendedRun):
             FlowInvalidError: A node's config is invalid or, with ``strict``, any part of the flow
                 cannot run.
         """
-        kept: BoundedBuffer[Event] = BoundedBuffer(KEPT)
+        kept: BoundedBuffer[Event] = BoundedBuffer(MAX_EVENTS)
         outcome = JobFlow()
 
         def keep(event: Event) -> None:
             outcome.observe(event)
             kept.append(event, event.msg if isinstance(event, DebugMessage) else None)
 
-        looking = inspection or Inspection()
-        looking.retention.policy = "first" if keep_data is None else "all" if keep_data else "none"
+        inspector = inspection or Inspection()
+        inspector.retention.policy = (
+            "first" if keep_data is None else "all" if keep_data else "none"
+        )
         # Unchanged notebooks are reused upstream of a node, but run again from that node on.
         resumed = {RESUMED_SINCE: "0" if part[0] == "to" else "inf"} if part else {}
         snapshot = state if isinstance(state, Mapping) else None
         path = None if state is None or isinstance(state, Mapping) else Path(state).resolve()
         options = RunOptions(
-            name=name, strict=strict, observer=keep, prepare=looking.prepare,
+            name=name, strict=strict, observer=keep, prepare=inspector.prepare,
             environment=resumed, snapshot=snapshot,
             services={
-                StepMemory: looking.steps, PinReader: PinReader(read_pin), **(services or {})
+                StepMemory: inspector.steps, PinReader: PinReader(read_pin), **(services or {})
             },
             folder=RunFolder.of_file(file, shares_modules=True),
         )  # fmt: skip
         frozen = FlowDocument(document.entries())
-        if path is not None and (before := _KEEPING.get(path)):  # usually from the same cell
+        if path is not None and (before := _BY_STATE_FILE.get(path)):  # usually from the same cell
             before.stop()
         types = registry.copy()
         types.add(Pinned, replace=True)
@@ -165,10 +167,13 @@ class LiveRun(ExtendedRun):
         runnable = _runnable(frozen, types, pins=pins)
         starting = start_run(runnable, types, options, state=path, history=history)
         run = cls(
-            frozen, engine_loop().wait(starting, timeout_s=_start_limit_s(runnable)), kept, looking
+            frozen,
+            engine_loop().wait(starting, timeout_s=_start_limit_s(runnable)),
+            kept,
+            inspector,
         )
         if path is not None:
-            _KEEPING[path] = run
+            _BY_STATE_FILE[path] = run
         run.part, run._registry, run._pins = part, types, pins
         run._outcome, run._calls.on_call = outcome, outcome.supervise
         if history is not None and part is None:
@@ -335,8 +340,8 @@ class LiveRun(ExtendedRun):
         Raises:
             FlowError: The flow is not running, or the node does not support the query.
         """
-        asked = {"node": self.document.find(node)["id"], "name": question, "args": args}
-        answer = self.inspection.questions.answer("node.do", asked)
+        request = {"node": self.document.find(node)["id"], "name": question, "args": args}
+        answer = self.inspection.questions.answer("node.do", request)
         return engine_loop().watch(answer, lambda: None)
 
     def _inquire(self, question: str, **args: Any) -> Any:
@@ -348,8 +353,8 @@ class LiveRun(ExtendedRun):
         Returns:
             Whether any node was processing the message.
         """
-        asked = self.inspection.questions.answer("run.cancel", {"msgid": msgid})
-        return bool(engine_loop().wait(asked))
+        request = self.inspection.questions.answer("run.cancel", {"msgid": msgid})
+        return bool(engine_loop().wait(request))
 
     def press_starts(self, node: str) -> None:
         """Trigger the inject nodes and pinned nodes that are upstream of a node (by ID)."""
@@ -405,23 +410,23 @@ class LiveRun(ExtendedRun):
 
     def _tap(self, id: str) -> None:
         if id not in self._tapped:
-            kept = self._tapped[id] = BoundedBuffer(KEPT)
+            kept = self._tapped[id] = BoundedBuffer(MAX_EVENTS)
 
             def take(msg: Message) -> None:
                 copy = as_given(clone(msg))
                 kept.append(copy, copy)
-                self._tell(id, copy)
+                self._notify(id, copy)
 
             self._run.tap(id, take)
 
-    def _tell(self, id: str, msg: Message) -> None:
-        for wanted, listener in tuple(self._listeners):
-            if wanted in (id, None):
+    def _notify(self, id: str, msg: Message) -> None:
+        for node, listener in tuple(self._listeners):
+            if node in (id, None):
                 listener(msg)
 
     def _observe(self, event: Event) -> None:
         if self._listeners and isinstance(event, DebugMessage) and event.node not in self._tapped:
-            self._tell(event.node, event.msg)
+            self._notify(event.node, event.msg)
 
     def _subscribe(
         self, id: str | None, listener: Listener
@@ -468,11 +473,11 @@ class LiveRun(ExtendedRun):
         """
         node, port = id_or_name(node), port or getattr(node, "port", 0)
         data = self._node_data(node, timeout_s, lambda data: any(x.count for x in data.outputs))
-        found = node_values.output_of(data, node, port, number)
-        if number is None and data.errors and data.errors[-1].time_s > found.time_s:
+        retained = node_values.output_of(data, node, port, number)
+        if number is None and data.errors and data.errors[-1].time_s > retained.time_s:
             text = f'Node "{node}" failed after it sent this value: {data.errors[-1].text}'
             warnings.warn(text, stacklevel=2)
-        return _value_of(found, whole=message)
+        return _value_of(retained, whole=message)
 
     def input(
         self,
@@ -545,7 +550,7 @@ class LiveRun(ExtendedRun):
 
     def events(self) -> tuple[Event, ...]:
         """Return the last 10,000 events: debug messages, log entries and status changes."""
-        return tuple(self._kept)
+        return tuple(self._events)
 
     def logs(self) -> list[LogRecord]:
         """Return the log lines among the last 10,000 events, oldest first."""
@@ -560,16 +565,16 @@ class LiveRun(ExtendedRun):
         """Return one row per node: counts, rate, p50 and p99 latency, bytes and share of time."""
         import pandas as pd
 
-        found = engine_loop().call(self._run.metrics)
-        rows = {id: metrics.to_json() for id, metrics in found.items()}
+        by_node = engine_loop().call(self._run.metrics)
+        rows = {id: metrics.to_json() for id, metrics in by_node.items()}
         return pd.DataFrame.from_dict(rows, orient="index").drop(columns="ports", errors="ignore")
 
     def accounting(self) -> pd.DataFrame:
         """Return one row per tab: memory, time, and queued and dropped messages."""
         import pandas as pd
 
-        found = engine_loop().call(self._run.accounting)
-        rows = {id: account.to_json() for id, account in found.items()}
+        by_tab = engine_loop().call(self._run.accounting)
+        rows = {id: account.to_json() for id, account in by_tab.items()}
         return pd.DataFrame.from_dict(rows, orient="index")
 
     def lineage(self, msgid: str) -> tuple[Ancestor, ...]:
@@ -648,7 +653,7 @@ class LiveRun(ExtendedRun):
 
     async def _post_frames(self, post: PostFrame) -> None:
         frames = self.inspection.frames()
-        frames.replay(self._kept)  # the nodes started before the canvas subscribed
+        frames.replay(self._events)  # the nodes started before the canvas subscribed
         try:
             frame = frames.next_frame(whole=True)
             if frame is not None:  # with the charts that were drawn before the canvas opened
@@ -700,11 +705,11 @@ class LiveRun(ExtendedRun):
         return f"<LiveRun {name} {state}: {counts}{more}>"
 
     def _repr_html_(self) -> str:
-        found = engine_loop().call(self._run.metrics)
-        busy = sorted(found.items(), key=lambda item: item[1].received, reverse=True)
+        by_node = engine_loop().call(self._run.metrics)
+        busy = sorted(by_node.items(), key=lambda item: item[1].received, reverse=True)
         rows = (
             (label_of(self.document, id), node.received, node.errors, _median(node))
-            for id, node in busy[:MOST_ROWS]
+            for id, node in busy[:MAX_ROWS]
             if node.received
         )
         faults = failures(engine_loop().call(self._run.faults)) if self._running else []
@@ -730,11 +735,11 @@ def _median(node: NodeMetrics) -> str:
     return f"{node.p50_us:,.0f} µs" if node.timed >= _TIMED_FOR_MEDIAN else ""
 
 
-def _value_of(found: RetainedMessage, *, whole: bool) -> Any:
-    if found.is_shared:
+def _value_of(retained: RetainedMessage, *, whole: bool) -> Any:
+    if retained.is_shared:
         text = "This value holds an object that was not copied, so later nodes may have changed it."
         warnings.warn(text, stacklevel=3)
-    msg = node_values.own_copy(found)
+    msg = node_values.own_copy(retained)
     return msg if whole else msg.get("payload")
 
 

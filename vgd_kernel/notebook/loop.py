@@ -18,7 +18,7 @@ CALL_TIMEOUT_S = 60.0
 """The timeout for the engine's thread. A blocking node is interrupted sooner (30 s)."""
 
 
-TELL_S = 0.2
+PROGRESS_S = 0.2
 """The interval between progress callbacks."""
 
 
@@ -50,7 +50,7 @@ class EngineLoop:
                 "blocking it. Stop the flow, or wait until the node is interrupted."
             ) from None
 
-    def watch(self, work: Coroutine[Any, Any, ResultT], tell: Callable[[], None]) -> ResultT:
+    def watch(self, work: Coroutine[Any, Any, ResultT], on_tick: Callable[[], None]) -> ResultT:
         """Like `wait`, without a timeout. Interrupting the wait cancels the work.
 
         Args:
@@ -59,8 +59,8 @@ class EngineLoop:
         """
         future = self._begin(work)
         try:
-            while not futures.wait([future], TELL_S).done:
-                tell()
+            while not futures.wait([future], PROGRESS_S).done:
+                on_tick()
         finally:
             future.cancel()
         return future.result()

@@ -29,11 +29,11 @@ def register(shell: Any) -> None:
         from vgd_kernel.notebook.flow import Flow
 
         name, _, file = line.strip().partition(" ")
-        made = flow_of_cell(Flow(name), cell, shell.user_ns)
+        new_flow = flow_of_cell(Flow(name), cell, shell.user_ns)
         if file:
-            made.replace(Flow.load(file.strip()))
-        shell.push({made.name: made})
-        return made
+            new_flow.replace(Flow.load(file.strip()))
+        shell.push({new_flow.name: new_flow})
+        return new_flow
 
     shell.register_magic_function(vgd, "line", "vgd")
     shell.register_magic_function(flow, "cell", "flow")

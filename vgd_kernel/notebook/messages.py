@@ -24,11 +24,11 @@ Subscribe = Callable[[Listener], tuple[list[Message], Callable[[], None]]]
 """Returns the messages so far and an unsubscribe function. No message is missed."""
 
 
-KEPT = 10_000
+MAX_BUFFERED = 10_000
 """The number of messages buffered for a slow reader. The oldest are dropped first."""
 
 
-MOST_ROWS = 10
+MAX_ROWS = 10
 """The number of trailing messages that are displayed from a long list."""
 
 
@@ -50,11 +50,11 @@ class ShownMessages(list[Message]):
     def __getitem__(self, index: slice) -> list[Message]: ...
     def __getitem__(self, index: Any) -> Any:
         """Return a copy of a message, or a list of some."""
-        found = super().__getitem__(index)
-        return ShownMessages(found) if isinstance(index, slice) else ShownMessage(found)
+        item = super().__getitem__(index)
+        return ShownMessages(item) if isinstance(index, slice) else ShownMessage(item)
 
     def _repr_html_(self) -> str:
-        begin = max(0, len(self) - MOST_ROWS)
+        begin = max(0, len(self) - MAX_ROWS)
         usual = ("topic", "payload", "_msgid")
         rows = (
             (
@@ -65,7 +65,7 @@ class ShownMessages(list[Message]):
             )
             for number, msg in enumerate(self[begin:], begin)
         )
-        about = f"the last {MOST_ROWS}" if begin else ""
+        about = f"the last {MAX_ROWS}" if begin else ""
         columns = ("", "topic", "payload", "and")
         return card(f"{len(self):,} messages", about=about, columns=columns, rows=rows)
 
@@ -88,7 +88,7 @@ class Messages(ShownMessages):
         loop, arrived, some = asyncio.get_running_loop(), deque[Message | None](), asyncio.Event()
 
         def take(msg: Message | None) -> None:
-            if len(arrived) >= KEPT:
+            if len(arrived) >= MAX_BUFFERED:
                 arrived.popleft()
             arrived.append(msg)
             some.set()
@@ -97,7 +97,7 @@ class Messages(ShownMessages):
             if not loop.is_closed():
                 loop.call_soon_threadsafe(take, msg)
 
-        before, forget = self._subscribe(listen)
+        before, unsubscribe = self._subscribe(listen)
         try:
             for msg in before:
                 yield msg
@@ -105,12 +105,12 @@ class Messages(ShownMessages):
                 await some.wait()
                 some.clear()
                 while arrived:
-                    found = arrived.popleft()
-                    if found is None:
+                    item = arrived.popleft()
+                    if item is None:
                         return
-                    yield found
+                    yield item
         finally:
-            forget()
+            unsubscribe()
 
     def follow(self, timeout_s: Duration = 10.0) -> Iterator[Message]:
         """Yield the existing messages and then new ones, until none arrives within the timeout.
@@ -120,19 +120,19 @@ class Messages(ShownMessages):
         """
         timeout_s = to_seconds(timeout_s)
         arrived: queue.SimpleQueue[Message | None] = queue.SimpleQueue()
-        before, forget = self._subscribe(arrived.put)
+        before, unsubscribe = self._subscribe(arrived.put)
         try:
             yield from before
             while True:
                 try:
-                    found = arrived.get(timeout=timeout_s)
+                    item = arrived.get(timeout=timeout_s)
                 except queue.Empty:
                     return
-                if found is None:
+                if item is None:
                     return
-                yield found
+                yield item
         finally:
-            forget()
+            unsubscribe()
 
 
 def payload_frame(values: Iterable[Any]) -> pd.DataFrame:

@@ -142,11 +142,11 @@ def docstring(signature: Signature, registry: Registry) -> str:
     for name, each in signature.parameters.items():
         texts[f"{each.kind}{name}"] = each.help
         if config := registry.get(each.refers_to.partition("config:")[2] or "tab"):
-            made = signature_of(config)
-            first = f"its {made.positional[0]}" if made.positional else "True"
+            of_config = signature_of(config)
+            first = f"its {of_config.positional[0]}" if of_config.positional else "True"
             texts[name] = (
                 f"{each.help.partition('. ')[0].rstrip('.')}. A node from "
-                f"flow.{made.method}(), or {first} or a dict of its arguments."
+                f"flow.{of_config.method}(), or {first} or a dict of its arguments."
             )
     texts |= {name: text for name, (_, text) in OPTIONS.items()}
     lines = [
@@ -220,13 +220,13 @@ def configure_node(node: NodeRef, args: Sequence[Any], kwargs: Mapping[str, Any]
         _configure_tab(node, args, kwargs)
         return
     flow, entry, signature = node.flow, dict(node.entry), signature_of(type(node.config))
-    given = signature.bind(args, kwargs)
-    if placing := sorted(given.keys() & {"id", "at", "tab", "omit"}):
+    arguments = signature.bind(args, kwargs)
+    if placing := sorted(arguments.keys() & {"id", "at", "tab", "omit"}):
         raise NodeArgumentError(f"configure() cannot change {placing[0]}, only a node's settings.")
     with _discarding_on_error(flow):
         senders: list[NodeRef] = []
-        _resolve(flow, signature, given, senders)
-        fields = signature.changed(entry, given, reset=kwargs)
+        _resolve(flow, signature, arguments, senders)
+        fields = signature.changed(entry, arguments, reset=kwargs)
         node.set(**fields)
         outputs = signature.cls.spec.count_outputs(node.entry)
         if "wires" in entry and "rules" in fields and has_type(entry, "switch"):
@@ -313,14 +313,14 @@ def _resolve(
             arguments[name] = flow._variables.bind(value)
         elif refers_to == "function" and not isinstance(value, str):
             is_code = not isinstance(value, Symbol | int | float | list | dict | os.PathLike)
-            made = flow._raw(value, {}) if is_code else {}
-            if made.get("type") != flow._type_name(signature.cls):
+            raw = flow._raw(value, {}) if is_code else {}
+            if raw.get("type") != flow._type_name(signature.cls):
                 raise NodeArgumentError(
                     f"The {name} of {signature.method}() cannot be {literal(value):.60}. Pass "
                     "source code, or pass a function to python()."
                 )
             del arguments[name]
-            for key, each in (signature.arguments(made) or {}).items():
+            for key, each in (signature.arguments(raw) or {}).items():
                 arguments.setdefault(key, each)
 
 

@@ -19,8 +19,8 @@ from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
 from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook import node_methods
-from vgd_kernel.notebook.needed_code import (
-    NeededCode,
+from vgd_kernel.notebook.dependencies import (
+    Dependencies,
     namespace_of,
     refused,
     source_of,
@@ -252,7 +252,7 @@ def function_code(function: Callable[..., Any]) -> str:
         raise refused(
             name, "is not a plain `def`", "an undecorated function defined with `def`", _DEFINE
         )
-    needed = NeededCode(name, home=function.__module__, known=(name,))
+    needed = Dependencies(name, home=function.__module__, known=(name,))
     needed.take(used_by(source), namespace_of(function, {}))
     above = needed.text()
     code = re.sub(rf"def\s+{name}\b", "def handle", source, count=1)

@@ -36,8 +36,8 @@ def node(
     """
 
     def decorate(function: Callable[..., Any]) -> NodeClass:
-        made = function_node(**facts)(function)
-        (registry if registry is not None else installed()).add(made, replace=True)
-        return made
+        cls = function_node(**facts)(function)
+        (registry if registry is not None else installed()).add(cls, replace=True)
+        return cls
 
     return decorate(function) if function is not None else decorate

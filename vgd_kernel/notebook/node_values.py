@@ -31,16 +31,16 @@ def running_id(document: FlowDocument, node: str) -> str:
     paths = _paths(document)
     if node in paths:
         return node
-    found = [
+    matches = [
         id
         for id, steps in paths.items()
         for names in (_spellings(document, steps), _spellings(document, steps[-1:]))
         if node in names
     ]
-    if len(set(found)) == 1:
-        return found[0]
-    if found:
-        choices = ", ".join(f'"{path_of(document, id)}"' for id in dict.fromkeys(found))
+    if len(set(matches)) == 1:
+        return matches[0]
+    if matches:
+        choices = ", ".join(f'"{path_of(document, id)}"' for id in dict.fromkeys(matches))
         raise UnknownNodeError(f'"{node}" matches several nodes. Use one of {choices}.')
     return str(document.find(node)["id"])
 
@@ -140,10 +140,10 @@ def _choose(ports: Sequence[PortData], which: str, number: int | None) -> Retain
                     f"The last of the {port.count:,} messages {which} was not retained, to keep "
                     f"the flow fast and its memory bounded. {_KEEP_ALL}"
                 )
-    found = [each for port in ports for each in port.messages if number in (None, each.number)]
-    if not found:
+    matches = [each for port in ports for each in port.messages if number in (None, each.number)]
+    if not matches:
         raise FlowError(f"Message {number} {which} was not retained.")
-    message = max(reversed(found), key=lambda each: each.time_s)
+    message = max(reversed(matches), key=lambda each: each.time_s)
     if message.omitted:
         raise FlowError(
             f"The message {which} is incomplete. {message.omitted} {_KEEP_ALL} For data above "

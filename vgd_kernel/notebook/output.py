@@ -35,9 +35,9 @@ def saved_output(flow: Flow) -> dict[str, Any]:
         data["omitted"] = f"{len(entries):,} entries: too large to store in a notebook."
     if flow._canvas is not None:
         data["height"] = flow._canvas.widget.height
-    if flow._drawn is not None:
-        data |= flow._drawn.keeping.for_output()
-        if summary := flow._drawn.summary():
+    if flow._tracker is not None:
+        data |= flow._tracker.store.for_output()
+        if summary := flow._tracker.summary():
             data["kept"] = summary
     picture = draw(FlowDocument.adopt({entry["id"]: entry for entry in entries}), flow.registry)
     return {FLOW_MIME: data, "image/svg+xml": picture, "text/plain": repr(flow)}

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
 
 
-MOST_ROWS = 10
+MAX_ROWS = 10
 """Steps that the table of a recording lists."""
 
 
@@ -169,12 +169,12 @@ class FlowRecording(Sequence[Delivery]):
 
     def __repr__(self) -> str:
         state = "recording" if self.running else "recorded"
-        found = self.data
-        nodes = len({each.node for each in found})
-        return f"<FlowRecording of {self.flow.name!r}: {len(found)} steps, {nodes} nodes, {state}>"
+        deliveries = self.data
+        nodes = len({each.node for each in deliveries})
+        return f"<FlowRecording of {self.flow.name!r}: {len(deliveries)} steps, {nodes} nodes, {state}>"
 
     def _repr_html_(self) -> str:
-        found = self.data
+        deliveries = self.data
         rows = (
             (
                 step,
@@ -183,14 +183,12 @@ class FlowRecording(Sequence[Delivery]):
                 label_of(self.flow, each.node),
                 each.msg.get("payload", ""),
             )
-            for step, each in enumerate(found[:MOST_ROWS], 1)
+            for step, each in enumerate(deliveries[:MAX_ROWS], 1)
         )
-        about = (
-            f"first {MOST_ROWS} of {len(found):,} steps; at(step) returns the state after a step"
-        )
+        about = f"first {MAX_ROWS} of {len(deliveries):,} steps; at(step) returns the state after a step"
         return card(
             f"recording of {self.flow.name}",
-            about=about if len(found) > MOST_ROWS else f"{len(found)} steps",
+            about=about if len(deliveries) > MAX_ROWS else f"{len(deliveries)} steps",
             columns=("step", "time", "from", "to", "payload"),
             rows=rows,
         )

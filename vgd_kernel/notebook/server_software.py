@@ -15,13 +15,13 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.services.software import INSTALLATION_ID, differences, misreadings, software
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.desk import Desk
+    from vgd_kernel.notebook.canvas_backend import CanvasBackend
     from vgd_kernel.services.client import Client
 
 logger = logging.getLogger(__name__)
 
 
-def check_server(client: Client, entries: Sequence[Entry], desk: Desk | None) -> None:
+def check_server(client: Client, entries: Sequence[Entry], backend: CanvasBackend | None) -> None:
     """Warn, also on the canvas, if the server has other versions of what a flow uses.
 
     A missing package is only a warning, because a worker on another machine may have it.
@@ -54,8 +54,8 @@ def check_server(client: Client, entries: Sequence[Entry], desk: Desk | None) ->
             "of Python nodes with flow.python_environment()."
         )
         logger.warning("%s", text)
-        if desk is not None:
-            desk.notify("warn", text)
+        if backend is not None:
+            backend.notify("warn", text)
 
 
 def _modules(entries: Sequence[Entry]) -> list[str]:

@@ -39,7 +39,7 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
         for root in (self._nodes, self._order, self._meta):
             self.undo_manager.expand_scope(root)
         self._style = FileStyle(_NEW)
-        self._told = self._kept = ""  # the text last returned, and the text on disk
+        self._returned = self._on_disk = ""  # the text last returned, and the text on disk
 
     @property
     def version(self) -> str:
@@ -52,7 +52,7 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
         if isinstance(broken, str):
             return broken
         entries = read_entries(self._ydoc)
-        self._told = FlowDocument(entries).to_json()
+        self._returned = FlowDocument(entries).to_json()
         # A room loads a file through another document, so the text is only available in `meta`.
         source = self._meta.get("source", _NEW)
         if source != self._style.source:
@@ -69,27 +69,27 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
                 self._meta["broken"] = value
             return
         merged = self._merged(entries)
-        self._kept = self._told = FlowDocument(entries).to_json()
+        self._on_disk = self._returned = FlowDocument(entries).to_json()
         with self._ydoc.transaction():
             if "broken" in self._meta:
                 del self._meta["broken"]
-            if value == self._kept:
+            if value == self._on_disk:
                 self._meta.pop("source", None)
             elif value != self._meta.get("source"):
                 self._meta["source"] = value
             write_entries(self._ydoc, merged.entries)
             if merged.conflicts:
-                told = [conflict.to_json() for conflict in merged.conflicts]
-                self._meta["conflicts"] = json.dumps(told)
-        if self._kept != FlowDocument(merged.entries).to_json():
+                conflicts = [conflict.to_json() for conflict in merged.conflicts]
+                self._meta["conflicts"] = json.dumps(conflicts)
+        if self._on_disk != FlowDocument(merged.entries).to_json():
             self._ask_for_saving()
 
     def _merged(self, entries: list[Entry]) -> Merged:
         """Merge a file that was changed under the document with edits that are not saved yet."""
         ours = read_entries(self._ydoc)
-        if not self._kept or FlowDocument(ours).to_json() == self._kept:
+        if not self._on_disk or FlowDocument(ours).to_json() == self._on_disk:
             return Merged(entries, [])
-        return merge(parse_entries(self._kept), ours, entries)
+        return merge(parse_entries(self._on_disk), ours, entries)
 
     def _ask_for_saving(self) -> None:
         """Trigger a save with a delayed change. The server ignores changes while it loads."""
@@ -105,7 +105,7 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
 
     @hash.setter
     def hash(self, value: str) -> None:
-        self._kept = self._told
+        self._on_disk = self._returned
         YBaseDoc.hash.fset(self, value)
 
     def observe(self, callback: Callable[[str, Any], None]) -> None:

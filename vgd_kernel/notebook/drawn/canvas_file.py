@@ -19,7 +19,7 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.revisions.difference import MISSING, same
 from vgd_kernel.notebook.drawn.contents import SavedFlow
 from vgd_kernel.notebook.drawn.edits import Edits, count, redrawn
-from vgd_kernel.notebook.drawn.identity import mark_of
+from vgd_kernel.notebook.drawn.identity import fingerprint
 from vgd_kernel.notebook.drawn.record import Sheet
 
 _FORMAT = 1
@@ -125,4 +125,4 @@ def recovered(saved: SavedFlow, code: Sequence[Entry]) -> Sheet:
             }
         if edit := redrawn(None, built.get(id), entry, fields=entry or ()):
             edits[id] = edit
-    return Sheet(saved.name, [mark_of(entry) for entry in code], edits)
+    return Sheet(saved.name, [fingerprint(entry) for entry in code], edits)

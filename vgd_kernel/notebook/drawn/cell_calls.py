@@ -12,7 +12,7 @@ from vgd_kernel.model.builder.calls import imports_of
 from vgd_kernel.model.builder.signatures import Signature
 from vgd_kernel.model.builder.symbols import call_code
 from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.notebook.drawn.cell_building import names_of, stored_names
+from vgd_kernel.notebook.drawn.cell_analysis import names_of, stored_names
 from vgd_kernel.notebook.drawn.cell_text import CellText, Edit
 
 Argument = ast.expr | ast.keyword
@@ -68,9 +68,9 @@ def argument_edits(
             replaced[each] = new[index : None if each is old[-1] else index + 1]
     written: list[Argument] = sorted([*call.code.args, *call.code.keywords], key=text.span)
     if first or not written or not all(replaced.values()):
-        kept = (replaced.get(each, [text.source[slice(*text.span(each))]]) for each in written)
+        sources = (replaced.get(each, [text.source[slice(*text.span(each))]]) for each in written)
         yield _rewritten(
-            text, call.code, [*first, *(code for each in kept for code in each), *last]
+            text, call.code, [*first, *(code for each in sources for code in each), *last]
         )
         return
     for each, codes in replaced.items():

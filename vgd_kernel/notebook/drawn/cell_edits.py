@@ -19,7 +19,7 @@ from vgd_kernel.notebook.drawn.cell_calls import (
     argument_edits,
     changed_parameters,
 )
-from vgd_kernel.notebook.drawn.cell_reading import Reading, UnreadableError
+from vgd_kernel.notebook.drawn.cell_replay import Reading, UnreadableError
 from vgd_kernel.notebook.drawn.cell_text import CellText, Edit, keywords
 
 _PLACES = ("x", "y")
@@ -36,12 +36,12 @@ def edits_towards(
         UnreadableError: A canvas change cannot be expressed in simple code.
     """
     entries = reading.flow.entries()
-    found = differences(entries, drawn)
+    changes = differences(entries, drawn)
     writer = _Writer(text, reading, drawn, taken)
-    for difference in found:
+    for difference in changes:
         if difference.kind in ("changed", "moved"):
             yield from writer.change(difference)
-    gone = {difference.id for difference in found if difference.kind == "removed"}
+    gone = {difference.id for difference in changes if difference.kind == "removed"}
     yield from writer.wires(_wires_of(entries), _wires_of(drawn), gone)
     lines = [*writer.lines, *(f"{writer.node(id)}.remove()" for id in gone)]
     if lines:

@@ -108,7 +108,7 @@ def merged(code: Mapping[str, Entry], edits: Mapping[str, Edit]) -> Merged:
     return merge(base.values(), ours.values(), code.values())
 
 
-def stands_in(edit: Edit, code: Mapping[str, Any]) -> bool:
+def is_in_code(edit: Edit, code: Mapping[str, Any]) -> bool:
     """Return whether the code already includes an edit, and no later cell can undo that."""
     if edit.code is None or edit.canvas is None or edit.passed:
         return False
@@ -162,7 +162,7 @@ def without(edit: Edit, field: str, _code: Mapping[str, Any]) -> Edit | None:
     return Edit(code, canvas) if code or canvas else None
 
 
-def discreet(edit: Edit, type: str, registry: Registry) -> Edit | None:
+def redacted(edit: Edit, type: str, registry: Registry) -> Edit | None:
     """Return an edit without secrets, for storage, or None if nothing else was edited."""
 
     def side(entry: Entry | None) -> Entry | None:
@@ -172,7 +172,7 @@ def discreet(edit: Edit, type: str, registry: Registry) -> Edit | None:
     return None if (plain.code, plain.canvas) == ({}, {}) else plain
 
 
-def recalled(edit: Edit, code: Mapping[str, Any], registry: Registry) -> Edit:
+def unredacted(edit: Edit, code: Mapping[str, Any], registry: Registry) -> Edit:
     """Return a stored edit with the secrets restored from the code's version of its node."""
     plain = without_secrets(code, registry)
     secret = {key for key, value in code.items() if not same(plain.get(key, MISSING), value)}

@@ -17,7 +17,7 @@ from vgd_kernel.services.inspection import Ask
 from vgd_kernel.system.files import write_atomic
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.drawn.drawn import Drawn
+    from vgd_kernel.notebook.drawn.tracker import EditTracker
     from vgd_kernel.notebook.flow import Flow
 
 
@@ -27,19 +27,19 @@ class FlowEdits:
     Its length is the number of edited nodes. Displaying it lists the differences.
     """
 
-    def __init__(self, drawn: Drawn | None) -> None:
+    def __init__(self, drawn: EditTracker | None) -> None:
         """Wrap a flow's edit tracker, which is None outside notebooks."""
-        self._drawn = drawn
+        self._tracker = drawn
 
     def __len__(self) -> int:
         """Return how many nodes were edited."""
-        return count(self._drawn.edits) if self._drawn else 0
+        return count(self._tracker.edits) if self._tracker else 0
 
     def __repr__(self) -> str:
         """Return a line per edited node, one per field below it, and what is to be decided."""
-        drawn = self._drawn
-        if drawn is not None and drawn.keeping.problem:
-            return drawn.keeping.problem
+        drawn = self._tracker
+        if drawn is not None and drawn.store.problem:
+            return drawn.store.problem
         if drawn is None or not drawn.edits:
             return "no canvas changes"
         lines = [str(difference) for difference in differences(drawn.code, drawn.flow)]
@@ -52,8 +52,8 @@ class FlowEdits:
 
     def drop(self) -> None:
         """Discard the canvas changes, which reverts the flow to what the code builds."""
-        if self._drawn is not None:
-            self._drawn.drop()
+        if self._tracker is not None:
+            self._tracker.drop()
 
     def use(self, source: str) -> None:
         """Say which canvas changes belong to this notebook, when that is unclear.
@@ -66,8 +66,8 @@ class FlowEdits:
         Raises:
             FlowError: There are no changes from this source.
         """
-        if self._drawn is not None:
-            self._drawn.use(source)
+        if self._tracker is not None:
+            self._tracker.use(source)
 
     def decide(self, side: Literal["canvas", "code"], node: str = "") -> None:
         """Resolve conflicts in which the code and the canvas changed the same field.
@@ -81,22 +81,22 @@ class FlowEdits:
         """
         if side not in ("canvas", "code"):
             raise ValueError(f'Invalid side {side!r}; expected "canvas" or "code".')
-        if self._drawn is not None:
-            self._drawn.decide(side, self._drawn.id_of(node) if node else "")
+        if self._tracker is not None:
+            self._tracker.decide(side, self._tracker.id_of(node) if node else "")
 
     def code(self) -> str:
         """Return the source of the cell with the edits written into it; paste it there."""
-        return rewrite(self._drawn)["after"] if self._drawn is not None else ""
+        return rewrite(self._tracker)["after"] if self._tracker is not None else ""
 
 
 def edit_questions(flow: Flow) -> dict[str, Ask]:
     """Return the request handlers for a flow's canvas changes."""
 
-    def drawn() -> Drawn:
+    def drawn() -> EditTracker:
         flow.take_edits()
-        if flow._drawn is None:
+        if flow._tracker is None:
             raise FlowError("This canvas is not in a notebook. Edit the flow file instead.")
-        return flow._drawn
+        return flow._tracker
 
     def flows() -> dict[str, Any]:
         there = drawn()
@@ -110,7 +110,7 @@ def edit_questions(flow: Flow) -> dict[str, Ask]:
 
     async def written() -> None:
         await asyncio.to_thread(lambda: drawn().adopt())
-        drawn().keeping.save_notebook()  # or the file would have the edits twice
+        drawn().store.save_notebook()  # or the file would have the edits twice
 
     async def use(source: str) -> None:
         await asyncio.to_thread(lambda: drawn().use(source))
@@ -124,7 +124,7 @@ def edit_questions(flow: Flow) -> dict[str, Ask]:
     }
 
 
-def rewrite(drawn: Drawn) -> dict[str, str]:
+def rewrite(drawn: EditTracker) -> dict[str, str]:
     """Return the source of a flow's cell, before and after the edits are written into it.
 
     If they cannot be expressed in simple code, the cell loads ``file``, which is written here.
@@ -142,7 +142,7 @@ def rewrite(drawn: Drawn) -> dict[str, str]:
             "it with flow.save() and load it in a cell."
         )
     before = flow._built_in.source
-    path = drawn.keeping.flow_file(before)
+    path = drawn.store.flow_file(before)
     after, loads_file = rewritten_cell(
         before, drawn.code.canonical(), [drawn.stored(e["id"], e) for e in flow.canonical()],
         flow=flow.name, file=path.name, new_flow=flow._new_flow, variables=_variables(flow),

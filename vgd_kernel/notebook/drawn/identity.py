@@ -20,11 +20,11 @@ from vgd_kernel.model.flow import Entry
 
 _PLACES = ("id", "type", "name", "x", "y", "w", "h", "z")
 _REFERENCES = ("wires", "links", "scope", "nodes", "tools")
-_MOST_PAIRS = 4_000_000
+_MAX_PAIRS = 4_000_000
 """The largest product of two flow lengths that is aligned. Longer flows skip that step."""
 
 
-class Mark(NamedTuple):
+class Fingerprint(NamedTuple):
     """The fingerprint of a node that the code built.
 
     Attributes:
@@ -40,29 +40,29 @@ class Mark(NamedTuple):
     settings: str
 
 
-def mark_of(entry: Mapping[str, Any]) -> Mark:
+def fingerprint(entry: Mapping[str, Any]) -> Fingerprint:
     """Return the fingerprint of an entry."""
     own = {k: v for k, v in entry.items() if k not in _PLACES and k not in _REFERENCES}
     text = json.dumps(own, sort_keys=True, default=repr)
     digest = hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:8]
     name = entry.get("name") or entry.get("label") or ""
-    return Mark(str(entry["id"]), str(entry["type"]), str(name), digest)
+    return Fingerprint(str(entry["id"]), str(entry["type"]), str(name), digest)
 
 
-def state_of(node: Mapping[str, Any] | Mark) -> str:
+def state_of(node: Mapping[str, Any] | Fingerprint) -> str:
     """Return a key for a node's state: its settings and its name."""
-    mark = node if isinstance(node, Mark) else mark_of(node)
+    mark = node if isinstance(node, Fingerprint) else fingerprint(node)
     return f"{mark.settings} {mark.name}".rstrip()
 
 
-def follow(old: Sequence[Mark], new: Sequence[Mark]) -> dict[str, str]:
+def follow(old: Sequence[Fingerprint], new: Sequence[Fingerprint]) -> dict[str, str]:
     """Map old IDs to new IDs, for the nodes that still exist."""
     if old == new:
         return {mark.id: mark.id for mark in old}
     ids: dict[str, str] = {}
     left, free = list(old), list(new)
 
-    def pair(pairs: Sequence[tuple[Mark, Mark]]) -> None:
+    def pair(pairs: Sequence[tuple[Fingerprint, Fingerprint]]) -> None:
         ids.update((one.id, other.id) for one, other in pairs)
         left[:] = [mark for mark in left if mark.id not in ids]
         taken = set(ids.values())
@@ -76,12 +76,14 @@ def follow(old: Sequence[Mark], new: Sequence[Mark]) -> dict[str, str]:
     return ids
 
 
-def _is_numbered(mark: Mark) -> bool:
+def _is_numbered(mark: Fingerprint) -> bool:
     """Return whether an ID derives only from the type, and so only reflects the order."""
     return re.fullmatch(rf"{re.escape(mark.type)}(-\d+)?", mark.id) is not None
 
 
-def _aligned(old: Sequence[Mark], new: Sequence[Mark]) -> list[tuple[Mark, Mark]]:
+def _aligned(
+    old: Sequence[Fingerprint], new: Sequence[Fingerprint]
+) -> list[tuple[Fingerprint, Fingerprint]]:
     """Pair the nodes with equal settings and names that are in the same order in both flows."""
     one, other = [mark[1:] for mark in old], [mark[1:] for mark in new]
     start, least = 0, min(len(old), len(new))
@@ -93,7 +95,7 @@ def _aligned(old: Sequence[Mark], new: Sequence[Mark]) -> list[tuple[Mark, Mark]
     pairs = list(zip(old[:start], new[:start], strict=True))
     pairs += zip(old[len(old) - end :], new[len(new) - end :], strict=True)
     one, other = one[start : len(old) - end], other[start : len(new) - end]
-    if len(one) * len(other) > _MOST_PAIRS:
+    if len(one) * len(other) > _MAX_PAIRS:
         return pairs
     for a, b, size in SequenceMatcher(None, one, other, autojunk=False).get_matching_blocks():
         a, b = a + start, b + start
@@ -102,21 +104,21 @@ def _aligned(old: Sequence[Mark], new: Sequence[Mark]) -> list[tuple[Mark, Mark]
 
 
 def _alike(
-    old: Sequence[Mark], new: Sequence[Mark], key: Callable[[Mark], Hashable]
-) -> list[tuple[Mark, Mark]]:
+    old: Sequence[Fingerprint], new: Sequence[Fingerprint], key: Callable[[Fingerprint], Hashable]
+) -> list[tuple[Fingerprint, Fingerprint]]:
     """Pair the nodes that have the same key, in order."""
-    places: dict[Hashable, list[Mark]] = {}
+    places: dict[Hashable, list[Fingerprint]] = {}
     for mark in reversed(new):
         places.setdefault(key(mark), []).append(mark)
     return [(mark, places[key(mark)].pop()) for mark in old if places.get(key(mark))]
 
 
 def _in_gaps(
-    old: Sequence[Mark], new: Sequence[Mark], ids: Mapping[str, str]
-) -> list[tuple[Mark, Mark]]:
+    old: Sequence[Fingerprint], new: Sequence[Fingerprint], ids: Mapping[str, str]
+) -> list[tuple[Fingerprint, Fingerprint]]:
     """Pair the nodes of the same type that are between the same neighbors."""
     places = {mark.id: place for place, mark in enumerate(new)}
-    taken, pairs, begin = set(ids.values()), list[tuple[Mark, Mark]](), 0
+    taken, pairs, begin = set(ids.values()), list[tuple[Fingerprint, Fingerprint]](), 0
     for mark in old:
         if mark.id in ids:
             begin = places[ids[mark.id]] + 1

@@ -36,7 +36,7 @@ _NAMES = ("PAPERMILL_INPUT_PATH", "__vsc_ipynb_file__")
 _EXECUTORS = r"^(jupyter-)?(nbconvert|papermill|execute|voila)\b"
 """Commands that execute a notebook that they are given."""
 
-_MOST_FOLDERS = 200
+_MAX_FOLDERS = 200
 """The most folders that are searched for a notebook whose path is unknown."""
 
 _running: dict[str, Cell] = {}
@@ -263,7 +263,7 @@ def possible_notebooks(folder: Path) -> list[Path]:
 
 def _notebooks_below(folder: Path) -> list[Path]:
     files = []
-    for parent, folders, names in islice(os.walk(folder), _MOST_FOLDERS):
+    for parent, folders, names in islice(os.walk(folder), _MAX_FOLDERS):
         folders[:] = sorted(name for name in folders if name[0] != "." and name != "node_modules")
         files += [Path(parent, name) for name in sorted(names) if name.endswith(".ipynb")]
     return files

@@ -24,7 +24,7 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.drawn.canvas_file import CanvasFile, canvas_files, is_shown_in, recovered
 from vgd_kernel.notebook.drawn.contents import Contents, SavedFlow
 from vgd_kernel.notebook.drawn.edits import count
-from vgd_kernel.notebook.drawn.identity import Mark, follow
+from vgd_kernel.notebook.drawn.identity import Fingerprint, follow
 from vgd_kernel.notebook.drawn.notebook import Cell, launched_notebooks
 from vgd_kernel.notebook.drawn.record import Anchor, Record, Sheet, digest
 
@@ -54,7 +54,7 @@ class Claimant:
     cell: Cell | None
     index: int
     code: Sequence[Entry]
-    marks: Sequence[Mark]
+    marks: Sequence[Fingerprint]
     taken: frozenset[str] = frozenset()
     parameters: Sequence[str] = ()
     unsaved: Sequence[Record] = ()

@@ -12,7 +12,7 @@ from vgd_kernel.model.document.canonical import canonical_entry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.drawn.edits import Edit, Edits
-from vgd_kernel.notebook.drawn.identity import Mark
+from vgd_kernel.notebook.drawn.identity import Fingerprint
 
 FORMAT = 2
 """Format 1 is that of the ``*.canvas.json`` files."""
@@ -32,7 +32,7 @@ class Sheet:
     """
 
     flow: str
-    marks: Sequence[Mark] = ()
+    marks: Sequence[Fingerprint] = ()
     edits: Edits = field(default_factory=dict)
 
     @classmethod
@@ -44,7 +44,7 @@ class Sheet:
             )
             for each in data["edits"]
         }
-        marks = [Mark(*map(str, mark)) for mark in data["code"]]
+        marks = [Fingerprint(*map(str, mark)) for mark in data["code"]]
         return cls(str(data["flow"]), marks, edits)
 
     def to_json(self) -> dict[str, Any]:

@@ -1,5 +1,5 @@
 /**
- * A flow's widget in the kernel, over a comm of this page (`vgd_kernel/notebook/pages.py`).
+ * A flow's widget in the kernel, over a comm of this page (`vgd_kernel/notebook/widget.py`).
  *
  * It stands where the model of Jupyter's widgets stands elsewhere, and waits for nobody: neither for
  * the notebook's widget manager, nor for code that the kernel would send.

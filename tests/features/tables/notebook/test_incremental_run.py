@@ -11,7 +11,7 @@ import pytest
 from waiting import wait_until
 
 from vgd_kernel import Flow
-from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.services.private_values import is_identical
 
 MEDDLING = """
@@ -24,17 +24,17 @@ def handle(msg):
 class Canvas:
     def __init__(self, flow):
         self.flow, self.frames = flow, []
-        self.desk = Desk(flow, self.frames.append)
-        flow.serve(self.desk)
+        self.backend = CanvasBackend(flow, self.frames.append)
+        flow.serve(self.backend)
 
     def run(self, **options):
         """Press Run, and return the nodes whose results were reused."""
-        self.desk.command({"command": "run", **options})
+        self.backend.command({"command": "run", **options})
         assert self.flow.live.wait(120)
-        return self.desk.freshness.state()[1]
+        return self.backend.freshness.state()[1]
 
     def stale(self):
-        return self.desk.freshness.state()[0]
+        return self.backend.freshness.state()[0]
 
 
 @pytest.fixture
@@ -75,7 +75,7 @@ def test_run_computes_only_what_is_stale(canvas):
     assert Path("out.csv").exists()
     assert canvas.run(full=True) == []
     assert flow.run().wait(120)
-    assert canvas.desk.freshness.state() == ([], []), "a run from Python is a full one"
+    assert canvas.backend.freshness.state() == ([], []), "a run from Python is a full one"
 
 
 def test_nodes_that_a_partial_run_skipped_stay_stale(canvas):

@@ -9,7 +9,7 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.features.tables.inspection import upstream
-from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.loop import engine_loop
 
 SALES = "shop;price;day\nNorth;1,5;13.01.2025\nSouth;2,5;14.01.2025\nNorth;10,0;15.01.2025\n"
@@ -23,10 +23,10 @@ class Editing(Flow):
         super().__init__()
         self.add("read table", id="sales", name="sales", path="sales.csv")
         self["sales"] >> self.add("filter rows", id="node")
-        self.desk = Desk(self, lambda frame: None)
+        self.backend = CanvasBackend(self, lambda frame: None)
 
     def ask(self, question, **args):
-        answer = engine_loop().wait(self.desk.questions.answer(question, args), timeout_s=None)
+        answer = engine_loop().wait(self.backend.questions.answer(question, args), timeout_s=None)
         return json.loads(json.dumps(answer, allow_nan=False))
 
     def form(self, node="node", *, visit="", addresses=(), **draft):
@@ -42,7 +42,7 @@ def flow(tmp_path, monkeypatch):
     editing = Editing()
     yield editing
     editing.stop()
-    editing.desk.close()
+    editing.backend.close()
 
 
 def test_before_any_run_a_form_knows_columns_values_and_what_its_draft_would_do(flow):

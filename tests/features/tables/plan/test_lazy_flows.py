@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.plan import planner, process, sinks, sources, table, work
 from vgd_kernel.features.tables.plan.work import cgroup_limit_bytes
 from vgd_kernel.features.tables.settings import TableSettings
-from vgd_kernel.notebook.desk import Desk
+from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.inspection.node_data import DataQuestions
 from vgd_kernel.services.inspection.peeking import peek_questions
@@ -310,7 +310,7 @@ async def test_the_data_panel_asks_for_slices(monkeypatch):
 
 def test_run_reuses_a_query_until_a_step_or_a_file_changes():
     flow = sales()
-    desk = Desk(flow, lambda frame: None)
+    desk = CanvasBackend(flow, lambda frame: None)
     flow.serve(desk)
 
     def press_run():

@@ -83,8 +83,8 @@ class DrawnProgram:
         self.describe = steps.describe
         names = {id: node_name(id) for id in self.shape.edges}
         self._ids = {name: id for id, name in names.items()}
-        self._drawn = DrawnGraph(self.shape, self, names)
-        self.graph: Pregel[Any, Any, Any, Any] = self._drawn.builder().compile(checkpointer=saver)
+        self._tracker = DrawnGraph(self.shape, self, names)
+        self.graph: Pregel[Any, Any, Any, Any] = self._tracker.builder().compile(checkpointer=saver)
 
     @property
     def asks(self) -> bool:
@@ -104,7 +104,9 @@ class DrawnProgram:
         self._ctx.send(clone(msg))
         before = {} if is_first else (await self.graph.aget_state(config)).values.get("msg", {})
         lasting = {key: value for key, value in before.items() if not key.startswith("_")}
-        return self._drawn.input(lasting | {key: msg[key] for key in msg if key not in SHARED_KEYS})
+        return self._tracker.input(
+            lasting | {key: msg[key] for key in msg if key not in SHARED_KEYS}
+        )
 
     async def run(
         self, input: Any, config: RunnableConfig, durability: Durability, msg: Message

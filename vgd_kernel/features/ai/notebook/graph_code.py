@@ -15,8 +15,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.notebook.literals import Literals, NoLiteralError
-from vgd_kernel.notebook.needed_code import NeededCode
+from vgd_kernel.notebook.dependencies import Dependencies, Literals, NoLiteralError
 
 
 def is_graph(value: object) -> bool:
@@ -37,7 +36,7 @@ def graph_fields(graph: object) -> dict[str, str]:
     sources = _assignments(namespace)
     name = next((name for name in sources if namespace[name] is graph), None)
     if name is not None:
-        needed = NeededCode(name, sources=sources)
+        needed = Dependencies(name, sources=sources)
         needed.take([name], namespace)
         code = needed.text() + ("\n" if name == "graph" else f"\ngraph = {name}\n")
         return {"name": name, "source": "code", "code": code}

@@ -14,7 +14,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 
 if TYPE_CHECKING:
     from vgd_kernel.features.assistants.draft import Draft
-    from vgd_kernel.notebook.desk import Desk
+    from vgd_kernel.notebook.canvas_backend import CanvasBackend
     from vgd_kernel.notebook.flow import Flow
 
 View = Mapping[str, Any]
@@ -112,10 +112,10 @@ def _proposed(draft: Draft) -> dict[str, Any]:
     return {"before": draft.base.entries(), "after": draft.document.entries(), "problems": problems}
 
 
-def attach(desk: Desk) -> None:
+def attach(backend: CanvasBackend) -> None:
     """Add the requests, and show a proposal that was made before the canvas opened."""
-    backend = AssistantBackend(desk.flow)
+    assistant = AssistantBackend(backend.flow)
     names = ("models", "start", "poll", "cancel", "read", "edit", "proposal", "decided")
-    desk.questions.add({f"assistant.{name}": getattr(backend, name) for name in names})
-    if desk.flow._proposal is not None:
-        desk.post({"kind": "proposal", "id": desk.flow._proposal._id})
+    backend.questions.add({f"assistant.{name}": getattr(assistant, name) for name in names})
+    if backend.flow._proposal is not None:
+        backend.post({"kind": "proposal", "id": backend.flow._proposal._id})

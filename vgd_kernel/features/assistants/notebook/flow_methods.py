@@ -155,5 +155,5 @@ class FlowAssistant(BaseFlow):
 
     def _show_proposal(self, proposal: Proposal | None) -> None:
         self._proposal = proposal
-        if self._desk is not None:
-            self._desk.post({"kind": "proposal", "id": proposal._id if proposal else ""})
+        if self._backend is not None:
+            self._backend.post({"kind": "proposal", "id": proposal._id if proposal else ""})

@@ -13,12 +13,14 @@ from vgd_kernel.notebook.server import connect
 from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.desk import Desk
+    from vgd_kernel.notebook.canvas_backend import CanvasBackend
 
 
-def attach(desk: Desk) -> None:
+def attach(backend: CanvasBackend) -> None:
     """Add the questions ``packages.NAME``; see `community.palette.manager`."""
-    desk.questions.add({f"packages.{name}": partial(_ask, name) for name in (*READING, *CHANGING)})
+    backend.questions.add(
+        {f"packages.{name}": partial(_ask, name) for name in (*READING, *CHANGING)}
+    )
 
 
 async def _ask(question: str, /, space: bool = False, **arguments: Any) -> dict[str, Any]:

@@ -20,7 +20,7 @@ from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, ServerError, VgdError
 from vgd_kernel.model.flow import Change
 from vgd_kernel.model.telemetry.faults import shown
-from vgd_kernel.notebook.desk import Desk, RemoteRun
+from vgd_kernel.notebook.canvas_backend import CanvasBackend, RemoteRun
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.services.server_discovery import path_on_server
@@ -42,20 +42,20 @@ class DeploymentView(RemoteRun):
     It implements `Questions` by forwarding the queries about a run to the deployment.
     """
 
-    def __init__(self, desk: Desk) -> None:
+    def __init__(self, backend: CanvasBackend) -> None:
         super().__init__()
-        self._flow = desk.flow
-        self._folder: Callable[[], Path] = lambda: desk.folder
-        self._post = desk.post
-        self._notify = desk.notify
+        self._flow = backend.flow
+        self._folder: Callable[[], Path] = lambda: backend.folder
+        self._post = backend.post
+        self._notify = backend.notify
         self._name = ""
         self._status: dict[str, Any] | None = None
         self._edited = False
         self._task: Future[None] | None = None
         self._socket: Any = None
         self._pending = PendingRequests()
-        self._forget = desk.flow.observe(self._changed)
-        desk.questions.add(
+        self._forget = backend.flow.observe(self._changed)
+        backend.questions.add(
             {
                 "hosting.placement": self._placement,
                 "hosting.name": lambda: self._name,
@@ -129,7 +129,7 @@ class DeploymentView(RemoteRun):
 
     async def _reach(self, space: str | None = None, **access: Any) -> dict[str, Any]:
         """Return what the flow would access if deployed with these sandbox settings."""
-        from vgd_kernel.notebook.reach import preview_reach
+        from vgd_kernel.notebook.access_preview import preview_reach
         from vgd_kernel.services.confinement.grants import Grants
 
         space, flow = self.space if space is None else space, self._flow
@@ -309,9 +309,9 @@ def _tabs(entries: Iterable[Mapping[str, Any]]) -> set[tuple[str, str]]:
     return {(each["id"], each.get("label", "")) for each in entries if each["type"] == "tab"}
 
 
-def attach(desk: Desk) -> None:
+def attach(backend: CanvasBackend) -> None:
     """Let a canvas deploy its flow and show the deployment."""
-    desk.hosting = DeploymentView(desk)
+    backend.hosting = DeploymentView(backend)
 
 
 _NOTHING: Mapping[str, Any] = {

@@ -182,7 +182,7 @@ class FlowDeployments(BaseFlow):
         refuse(self.check(), strict=strict)
         name = name or self.name
         entries = portable(self._with_snapshots(required=True), self.registry, strict=strict)
-        check_server(connect(space=space), entries, self._desk)
+        check_server(connect(space=space), entries, self._backend)
         deployed = connect(space=space).deploy(
             name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout,
             device_environment=device_environment, device_secrets=device_secrets,
@@ -190,10 +190,10 @@ class FlowDeployments(BaseFlow):
         )  # fmt: skip
         for note in filter(None, (deployed.get("folder_note"), *deployed.get("warnings", ()))):
             logging.getLogger(__name__).warning('Deployment "%s": %s', name, note)
-        if self._desk is not None and isinstance(self._desk.hosting, DeploymentView):
-            self._desk.hosting.deployed(name, space)
+        if self._backend is not None and isinstance(self._backend.hosting, DeploymentView):
+            self._backend.hosting.deployed(name, space)
             if deployed.get("warnings"):
-                self._desk.notify("warn", " ".join(deployed["warnings"]))
+                self._backend.notify("warn", " ".join(deployed["warnings"]))
         return name
 
     def _origin(self) -> dict[str, Path | None]:

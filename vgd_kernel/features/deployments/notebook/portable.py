@@ -19,9 +19,9 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.function_node import ARGUMENTS, FunctionNode
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.notebook.literals import Literals
-from vgd_kernel.notebook.needed_code import (
-    NeededCode,
+from vgd_kernel.notebook.dependencies import (
+    Dependencies,
+    Literals,
     namespace_of,
     refused,
     source_of,
@@ -93,7 +93,7 @@ def _code(cls: type[FunctionNode], fields: Mapping[str, Any], open_fields: Seque
         raise refused(name, "has no source code available", "one", "Define it in a cell.")
     definition = parse_python(source).body[0]
     source = "\n".join(source.splitlines()[definition.lineno - 1 :])  # without its decorators
-    needed = NeededCode(name, home=function.__module__, known=(name,))
+    needed = Dependencies(name, home=function.__module__, known=(name,))
     needed.take(used_by(source), namespace_of(function, {}))
     literals = Literals()
     texts = {field: literals.write(value) for field, value in fields.items()}

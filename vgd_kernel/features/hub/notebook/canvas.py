@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.notebook.server import known_server
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.desk import Desk
+    from vgd_kernel.notebook.canvas_backend import CanvasBackend
 
 
-def attach(desk: Desk) -> None:
+def attach(desk: CanvasBackend) -> None:
     """Add the question ``hosting.spaces``."""
 
     def spaces() -> dict[str, Any]:

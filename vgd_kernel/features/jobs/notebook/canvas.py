@@ -9,10 +9,10 @@ from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.services.server_discovery import path_on_server
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.desk import Desk
+    from vgd_kernel.notebook.canvas_backend import CanvasBackend
 
 
-def attach(desk: Desk) -> None:
+def attach(desk: CanvasBackend) -> None:
     """Register the requests ``hosting.file`` and ``hosting.schedule``."""
 
     def file() -> str:

@@ -128,7 +128,7 @@ class FlowJobs(BaseFlow):
         self.settle()
         entries = portable(self._with_snapshots(required=True), self.registry)
         if server := connect(space=space) if job else known_server():
-            check_server(server, entries, self._desk)
+            check_server(server, entries, self._backend)
         if self.path is not None and self._has_own_file:
             return self._write_for_jobs(self.path, entries), []
         servers = {space: connect(space=space)} if job else {}

@@ -9,14 +9,14 @@ from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.settings import process_environment
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.desk import Desk
+    from vgd_kernel.notebook.canvas_backend import CanvasBackend
 
 
-def attach(desk: Desk) -> None:
+def attach(backend: CanvasBackend) -> None:
     """Add the questions ``table.preview`` and ``table.files``."""
-    flow, last = desk.flow, LastMessages()
+    flow, last = backend.flow, LastMessages()
     flow.inspection.on_prepare(last.prepare)
     tables = TablePreviews(
-        lambda: flow.registry, last, process_environment, desk.secrets.give, desk.services
+        lambda: flow.registry, last, process_environment, backend.secrets.give, backend.services
     )
-    desk.questions.add(tables.questions())
+    backend.questions.add(tables.questions())

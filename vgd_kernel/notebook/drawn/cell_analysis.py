@@ -12,7 +12,7 @@ _BUILDING = frozenset(
     {"add", "place", "insert", "connect", "wire", "unwire", "remove", "set", "move", "update"}
     | {"replace", "apply", "restore"}
 )
-_LOOKING = frozenset({"display", "print", "len", "repr", "str", "list"})
+_READ_ONLY = frozenset({"display", "print", "len", "repr", "str", "list"})
 
 
 class Builders:
@@ -28,15 +28,15 @@ class Builders:
 
     def follow(self, statement: ast.stmt) -> list[ast.expr]:
         """Return the expressions of the next statement that may change the flow or its nodes."""
-        found = list(self._building(statement))
+        expressions = list(self._building(statement))
         match statement:
             case ast.Assign(value=ast.Name() | ast.Subscript() as value) if self._names(value):
                 self.names |= stored_names(statement)
                 if isinstance(value, ast.Name) and value.id in self.flows:
                     self.flows |= stored_names(statement)
-            case _ if found:
+            case _ if expressions:
                 self.names |= stored_names(statement)
-        return found
+        return expressions
 
     def _building(self, statement: ast.stmt) -> Iterator[ast.expr]:
         for node in ast.walk(statement):
@@ -52,7 +52,7 @@ class Builders:
                 case ast.Call(func=called, args=args, keywords=keywords):
                     by = called.id if isinstance(called, ast.Name) else ""
                     handed = [*args, *(each.value for each in keywords)]
-                    if by not in _LOOKING and any(map(self._is_name, handed)):
+                    if by not in _READ_ONLY and any(map(self._is_name, handed)):
                         yield node
 
     def _adds_node(self, call: ast.Call) -> bool:

@@ -14,7 +14,7 @@ import sys
 import threading
 import time
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -23,7 +23,7 @@ from weakref import WeakSet
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import document_lock
 from vgd_kernel.model.security.secret_stripping import without_secrets
-from vgd_kernel.notebook.drawn.alarm import Alarm
+from vgd_kernel.notebook.comms import create_comm
 from vgd_kernel.notebook.drawn.canvas_file import canvas_files, file_stem
 from vgd_kernel.notebook.drawn.contents import Contents
 from vgd_kernel.notebook.drawn.drafts import Delivery, Draft, read_drafts, write_draft
@@ -45,13 +45,13 @@ from vgd_kernel.notebook.drawn.ownership import (
     in_notebook,
     own_record,
 )
-from vgd_kernel.notebook.drawn.page import records_in_transit, send_record
 from vgd_kernel.notebook.drawn.record import Anchor, Record, Sheet
 from vgd_kernel.notebook.front_ends import NOT_SAVED
 from vgd_kernel.notebook.output import saved_output
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.drawn.drawn import Drawn
+    from vgd_kernel.notebook.drawn.tracker import EditTracker
+
 
 logger = logging.getLogger(__name__)
 
@@ -61,14 +61,14 @@ _QUIET_S, _LATEST_S = 0.3, 2.0
 _OUTPUT_QUIET_S, _OUTPUT_LATEST_S = 1.0, 30.0
 """The notebook's output is refreshed less often, because it is as large as the flow."""
 
-_shown: WeakSet[Drawn] = WeakSet()
+_shown: WeakSet[EditTracker] = WeakSet()
 """The flows of this kernel whose edits are stored."""
 
 _created: Counter[tuple[str, str]] = Counter()
 """How many flows of a name each execution of a cell has created."""
 
 
-class Keeping:
+class EditStore:
     """Stores the edits of one flow in its notebook.
 
     Attributes:
@@ -78,15 +78,15 @@ class Keeping:
         choices: The edits that would answer the question, by their source.
     """
 
-    def __init__(self, drawn: Drawn, notebook: Notebook) -> None:
-        self._drawn = drawn
+    def __init__(self, tracker: EditTracker, notebook: Notebook) -> None:
+        self._tracker = tracker
         self._notebook = notebook
-        self._cell = cell = drawn.flow._cell or running_cell()
+        self._cell = cell = tracker.flow._cell or running_cell()
         self._origin: Mapping[str, Any] = cell.origin if cell else {}
         self._is_unattended = cell is not None and cell.is_unattended
         self._index = 0
-        if drawn.flow._cell is not None:
-            creator = (drawn.flow._cell.execution, drawn.flow.name)
+        if tracker.flow._cell is not None:
+            creator = (tracker.flow._cell.execution, tracker.flow.name)
             self._index = _created[creator]
             _created[creator] += 1
         self._lock = threading.RLock()
@@ -94,10 +94,12 @@ class Keeping:
         self._replaced = False  # a later run of the cell has the record now
         self._delivery: Delivery | None = None  # of the draft, if there is one
         self._is_reported = self._is_unidentified = False
-        self._told: Mapping[str, Any] = {}
-        self._writing = Alarm(drawn.settle, quiet_s=_QUIET_S, latest_s=_LATEST_S)
-        self._showing = Alarm(self._show, quiet_s=_OUTPUT_QUIET_S, latest_s=_OUTPUT_LATEST_S)
-        self.record = Record.first(Anchor(), Sheet(drawn.flow.name))
+        self._posted: Mapping[str, Any] = {}
+        self._save_timer = Debouncer(tracker.settle, quiet_s=_QUIET_S, latest_s=_LATEST_S)
+        self._output_timer = Debouncer(
+            self._show, quiet_s=_OUTPUT_QUIET_S, latest_s=_OUTPUT_LATEST_S
+        )
+        self.record = Record.first(Anchor(), Sheet(tracker.flow.name))
         self.error = self.question = ""
         self.choices: Mapping[str, Sheet] = {}
 
@@ -106,7 +108,7 @@ class Keeping:
     def read(self) -> Sheet:
         """Return the flow's edits; an empty sheet when it has none, or they are unclear."""
         self._take_over()
-        _shown.add(self._drawn)
+        _shown.add(self._tracker)
         _watch_cells()
         flow = replace(self._claimant(), unsaved=self._unsaved_records())
         contents, ownership = self._look_up(flow)
@@ -119,42 +121,48 @@ class Keeping:
         if self.record != ownership.record and self.record.sheet.edits:
             self.record = replace(self.record, revision=self.record.revision + 1)
         for other in list(_shown):  # the same flow under its former name
-            if other.flow.name != flow.name and other.keeping.record.key == self.record.key:
-                other.keeping.hand_over()
+            if other.flow.name != flow.name and other.store.record.key == self.record.key:
+                other.store.hand_over()
         if ownership.warning:
             _warn(ownership.warning)
         if not self.problem and self._needs_storing(contents):
             self._store(draft.delivery if draft else "output")
         return self.record.sheet
 
-    def _namesakes(self) -> list[Drawn]:
-        name = self._drawn.flow.name
-        return [each for each in list(_shown) if each is not self._drawn and each.flow.name == name]
+    def _same_name(self) -> list[EditTracker]:
+        name = self._tracker.flow.name
+        return [
+            each for each in list(_shown) if each is not self._tracker and each.flow.name == name
+        ]
 
     def _take_over(self) -> None:
         """Retire the flow of an earlier run of this cell, or of the cell that the code was in."""
-        cell = self._drawn.flow._cell
+        cell = self._tracker.flow._cell
         page = Contents.from_json(self._origin.get("notebook") if self._has_page else None)
-        for other in self._namesakes():
+        for other in self._same_name():
             there = other.flow._cell
             if (
                 cell is None
                 or there is None
                 or (
                     cell.execution != there.execution
-                    and (
-                        cell.is_same(there) or (there.id and has_moved(other.keeping.record, page))
-                    )
+                    and (cell.is_same(there) or (there.id and has_moved(other.store.record, page)))
                 )
             ):
-                other.keeping.hand_over()
+                other.store.hand_over()
 
     def _claimant(self) -> Claimant:
-        flow = self._drawn.flow
-        code = [without_secrets(entry, flow.registry) for entry in self._drawn.code]
-        taken = frozenset(other.keeping.record.key for other in self._namesakes())
+        flow = self._tracker.flow
+        code = [without_secrets(entry, flow.registry) for entry in self._tracker.code]
+        taken = frozenset(other.store.record.key for other in self._same_name())
         return Claimant(
-            flow.name, flow._cell, self._index, code, self._drawn.marks(), taken, injected_values()
+            flow.name,
+            flow._cell,
+            self._index,
+            code,
+            self._tracker.marks(),
+            taken,
+            injected_values(),
         )
 
     def _unsaved_records(self) -> list[Record]:
@@ -216,7 +224,7 @@ class Keeping:
         if self._is_unattended or self.record.to_json() in contents.canvases:
             return False
         # an empty record keeps old files away from a notebook whose outputs are cleared
-        is_exposed = self._has_page and canvas_files(self._notebook.folder, self._drawn.flow.name)
+        is_exposed = self._has_page and canvas_files(self._notebook.folder, self._tracker.flow.name)
         return bool(self.record.revision or is_exposed)
 
     def retry(self) -> None:
@@ -226,7 +234,7 @@ class Keeping:
         self.choices, self._is_unidentified = ownership.choices, ownership.is_unidentified
         if not self.error:
             self.record = ownership.record
-            self._drawn.rejoin(ownership.record.sheet)
+            self._tracker.rejoin(ownership.record.sheet)
             self.soon()
 
     # Unclear ownership
@@ -238,13 +246,13 @@ class Keeping:
             return self.error
         if self._is_unidentified and self._is_unattended:  # choosing on the canvas would not help
             return (
-                f'The canvas changes for "{self._drawn.flow.name}" need your decision. '
+                f'The canvas changes for "{self._tracker.flow.name}" need your decision. '
                 f"{self.question}"
             )
         calls = [f'flow.edits.use("{source}")' for source in self.choices]
         where = "Open the notebook in JupyterLab, run the cell, and choose"
         return (
-            f'The canvas changes for "{self._drawn.flow.name}" need your decision. '
+            f'The canvas changes for "{self._tracker.flow.name}" need your decision. '
             f"{self.question} {where if self._is_unattended else 'Choose'} on the canvas, then "
             f"save the notebook. Alternatively, call {' or '.join([*calls, 'flow.edits.drop()'])} "
             "in the flow's cell."
@@ -304,7 +312,7 @@ class Keeping:
             copies = filter(None, map(Contents.read, others))
             return not any(name in cell.source for copy in copies for cell in copy.cells)
 
-        stem = file_stem(self._drawn.flow.name)
+        stem = file_stem(self._tracker.flow.name)
         names = [f"{stem}.flow.json", *(f"{stem}-{number}.flow.json" for number in range(2, 1000))]
         files = (notebook.folder / name for name in names)
         return next(file for file in files if is_own(file.name) or not file.exists())
@@ -313,14 +321,14 @@ class Keeping:
         """Store what is pending, and leave the record to a later run of the cell."""
         self.flush()
         self._replaced = True
-        self._writing.clear()
-        self._showing.clear()
-        _shown.discard(self._drawn)
+        self._save_timer.clear()
+        self._output_timer.clear()
+        _shown.discard(self._tracker)
 
     def soon(self) -> None:
         """Schedule a save after a canvas change."""
         self._changed = True
-        self._writing.set()
+        self._save_timer.set()
 
     def flush(self) -> None:
         """Store pending changes immediately, and update the canvas."""
@@ -335,13 +343,13 @@ class Keeping:
                 self._notice(f"Your changes have not been saved yet. {self.error or self.question}")
             elif self._changed:
                 self._changed = False
-                self._writing.clear()
+                self._save_timer.clear()
                 # the time, so that revisions do not repeat after a checkout of an earlier one
                 revision = max(self.record.revision + 1, time.time_ns() // 1_000_000)
-                self.record = replace(self.record, revision=revision, sheet=self._drawn.sheet())
+                self.record = replace(self.record, revision=revision, sheet=self._tracker.sheet())
                 self._store("none")
-                self._showing.set()
-        self.tell()
+                self._output_timer.set()
+        self.post_status()
 
     def save_notebook(self) -> None:
         """Have the page save the notebook with the latest record."""
@@ -375,7 +383,7 @@ class Keeping:
         self._delivery = delivery
         try:
             write_draft(self._notebook.current(), Draft(self.record, delivery))
-            self._told = {**self._told, "notice": ""}
+            self._posted = {**self._posted, "notice": ""}
         except OSError as error:
             step = "Save" if self._has_page else "Run the cell again and save"
             self._notice(
@@ -386,16 +394,16 @@ class Keeping:
     # The canvas
 
     def _notice(self, text: str) -> None:
-        if text != self._told.get("notice"):
+        if text != self._posted.get("notice"):
             logger.warning("%s", text)
-            self._told = {**self._told, "notice": text}
+            self._posted = {**self._posted, "notice": text}
             self._post({"kind": "notice", "level": "error", "message": text})
 
-    def tell(self, *, again: bool = False) -> None:
+    def post_status(self, *, again: bool = False) -> None:
         """Send the canvas the number of edits and any open question, when they have changed."""
         frame: dict[str, Any] = {
             "kind": "kept",
-            "edits": count(self._drawn.edits),
+            "edits": count(self._tracker.edits),
             "key": self.record.key,
             "missing": self.error or self.question,
         }
@@ -405,19 +413,19 @@ class Keeping:
             frame["needsRun"] = True
         if self._is_unattended and not self.problem:
             frame = NOT_SAVED
-        if again or frame != self._told.get("frame"):
-            self._told = {**self._told, "frame": frame}
+        if again or frame != self._posted.get("frame"):
+            self._posted = {**self._posted, "frame": frame}
             self._post(frame)
 
     def _show(self) -> None:
         begun = time.monotonic()
-        if self._drawn.flow._canvas is not None:
-            self._post({"kind": "output", "data": saved_output(self._drawn.flow)})
-        self._showing.quiet_s = max(_OUTPUT_QUIET_S, 10 * (time.monotonic() - begun))
+        if self._tracker.flow._canvas is not None:
+            self._post({"kind": "output", "data": saved_output(self._tracker.flow)})
+        self._output_timer.quiet_s = max(_OUTPUT_QUIET_S, 10 * (time.monotonic() - begun))
 
     def _post(self, frame: Mapping[str, Any]) -> None:
-        if self._drawn.flow._canvas is not None:
-            self._drawn.flow._canvas.widget.post(frame)
+        if self._tracker.flow._canvas is not None:
+            self._tracker.flow._canvas.widget.post(frame)
 
 
 def _warn(text: str) -> None:
@@ -426,14 +434,14 @@ def _warn(text: str) -> None:
 
 def _settle_all(result: Any = None) -> None:
     """Bring all flows up to date between two cells."""
-    for drawn in list(_shown):
-        drawn.settle()
-        drawn.keeping.after_cell(result)
+    for tracker in list(_shown):
+        tracker.settle()
+        tracker.store.after_cell(result)
 
 
 def _flush_all() -> None:
-    for drawn in list(_shown):
-        drawn.keeping.flush()
+    for tracker in list(_shown):
+        tracker.store.flush()
 
 
 def _watch_cells() -> None:
@@ -443,3 +451,84 @@ def _watch_cells() -> None:
         return
     shell.events.register("post_run_cell", _settle_all)
     atexit.register(_flush_all)
+
+
+class Debouncer:
+    """Calls a function on a timer thread once `set` has not been called for a while.
+
+    Attributes:
+        quiet_s: The pause that triggers the call.
+    """
+
+    def __init__(self, call: Callable[[], object], *, quiet_s: float, latest_s: float) -> None:
+        """``latest_s`` is the longest delay, however often `set` is called."""
+        self.quiet_s = quiet_s
+        self._call = call
+        self._latest_s = latest_s
+        self._lock = threading.Lock()
+        self._timer: threading.Timer | None = None
+        self._first = self._last = 0.0
+
+    def set(self) -> None:
+        """Schedule or postpone the call."""
+        with self._lock:
+            self._last = time.monotonic()
+            if self._timer is None:
+                self._first = self._last
+                self._wait(self.quiet_s)
+
+    def clear(self) -> None:
+        """Cancel the pending call."""
+        with self._lock:
+            if self._timer is not None:
+                self._timer.cancel()
+                self._timer = None
+
+    def _wait(self, seconds: float) -> None:
+        self._timer = threading.Timer(seconds, self._fire)
+        self._timer.daemon = True
+        self._timer.start()
+
+    def _fire(self) -> None:
+        with self._lock:
+            now = time.monotonic()
+            left = min(self._last + self.quiet_s, self._first + self._latest_s) - now
+            if self._timer is None:
+                return
+            if left > 0:
+                self._wait(left)
+                return
+            self._timer = None
+        self._call()
+
+
+# Sends records to JupyterLab's extension, which writes them into the notebook's metadata.
+#
+# This does not use the canvas's comm, since changes must arrive when no canvas is on screen. The
+# origin of a request (see `notebook`) has the ``session`` that records are addressed to, an id of
+# the ``page``, and the revision of each record that this page has ``received``.
+
+COMM_ID = "vgd.changes"
+"""A comm that is never opened, so every page receives it, even one that loaded later."""
+
+_sent: dict[tuple[str, str], Record] = {}
+"""The latest record that was sent, by page and key."""
+
+
+def send_record(origin: Mapping[str, Any], record: Record, *, save: bool = False) -> None:
+    """Have the page store a record; with ``save``, it also saves the notebook."""
+    _sent[str(origin.get("page")), record.key] = record
+    data = {"session": origin["session"], "record": record.to_json(), "save": save}
+    create_comm(comm_id=COMM_ID, primary=False).send(data)
+
+
+def records_in_transit(origin: Mapping[str, Any], flow: str | None = None) -> list[Record]:
+    """Return the records that had not reached the page when it sent a request."""
+    received = origin.get("received") or {}
+    return [
+        record
+        for (page, key), record in list(_sent.items())
+        if page == origin.get("page")
+        and flow in (None, record.sheet.flow)
+        and received.get(key) != record.revision
+    ]

@@ -16,7 +16,7 @@ from vgd_kernel.model.builder.signatures import PLACE
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Change, Entry
 from vgd_kernel.model.revisions.difference import MISSING, same
-from vgd_kernel.notebook.drawn.cell_building import Builders, stored_names
+from vgd_kernel.notebook.drawn.cell_analysis import Builders, stored_names
 from vgd_kernel.notebook.drawn.cell_calls import MethodCall
 from vgd_kernel.notebook.drawn.cell_text import CellText
 from vgd_kernel.notebook.drawn.cell_values import ComputedError, Values
@@ -95,7 +95,7 @@ def read_cell(text: CellText, name: str, computed: Computed, new_flow: NewFlow) 
     reader = _Reader(name, computed, new_flow)
     try:
         for number, statement in enumerate(text.tree.body):
-            reader.carry_out(number, statement)
+            reader.interpret(number, statement)
     except (FlowError, TypeError, ValueError, AttributeError) as error:
         raise UnreadableError(str(error)) from error
     if reader.reading is None:
@@ -114,9 +114,9 @@ class _Reader:
         self.builders = Builders(new_flow(name).registry)
         self.values = Values(self.scope, self.value)
         self.computed_calls = 0
-        self.carried_out: list[ast.expr] = []
+        self.interpreted: list[ast.expr] = []
 
-    def carry_out(self, number: int, statement: ast.stmt) -> None:
+    def interpret(self, number: int, statement: ast.stmt) -> None:
         self.changes.clear()
         before = self.reading
         targets = stored_names(statement)
@@ -136,7 +136,7 @@ class _Reader:
         if self.reading is not before:
             self.builders.names |= targets
             self.builders.flows |= targets
-        if any(each not in self.carried_out for each in self.builders.follow(statement)):
+        if any(each not in self.interpreted for each in self.builders.follow(statement)):
             raise UnreadableError(f"line {statement.lineno} may build something")
         if self.reading is None or (self.reading is before and not self.changes):
             return
@@ -184,7 +184,7 @@ class _Reader:
     def _wire(self, source: Any, target: Any, whole: ast.BinOp) -> Any:
         if not isinstance(source, NodeRef):
             return _UNKNOWN
-        self.carried_out.append(whole)
+        self.interpreted.append(whole)
         if not isinstance(target, NodeRef):
             target = self._add(whole.right, [], whole.right)
         return source >> target
@@ -196,7 +196,7 @@ class _Reader:
             case ast.Attribute(value=value, attr=method):
                 of = self.value(value)
                 if self._is_flow(of) and method == "add" and len(node.args) == 1:
-                    self.carried_out.append(node)
+                    self.interpreted.append(node)
                     return self._add(node.args[0], node.keywords, node)
                 if self._is_flow(of) and method == "gather":
                     return of.gather(*self._arguments(node))
@@ -204,16 +204,16 @@ class _Reader:
                 if (is_node or self._is_flow(of)) and self.reading is not None:
                     type = type_of(self.reading.flow.registry, method, chained=is_node)
                     if type is not None:
-                        self.carried_out.append(node)
+                        self.interpreted.append(node)
                         return self._add_by_method(type, node, of._outputs() if is_node else ())
                 if (self._is_flow(of) and method in _BUILDING) or (
                     isinstance(of, NodeRef) and method in _SETTING
                 ):
-                    self.carried_out.append(node)
-                    made = getattr(of, method)(*self._arguments(node), **_fields(node))
+                    self.interpreted.append(node)
+                    result = getattr(of, method)(*self._arguments(node), **_fields(node))
                     if method == "place" and self.reading is not None:
-                        self.reading.made[made.id] = node
-                    return made
+                        self.reading.made[result.id] = node
+                    return result
         return _UNKNOWN
 
     def _arguments(self, node: ast.Call) -> list[Any]:

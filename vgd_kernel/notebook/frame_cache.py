@@ -6,17 +6,17 @@ from collections import deque
 from collections.abc import Mapping
 from typing import Any
 
-_EVENTS_KEPT = 100
+_MAX_EVENTS = 100
 """The number of events replayed to a reloaded page. The canvas itself retains 500."""
 
 
-class Shown:
+class FrameCache:
     """The accumulated run state that a new or reloaded view needs."""
 
     def __init__(self) -> None:
         self._state: Mapping[str, Any] | None = None
         self._nodes: dict[str, Any] = {}
-        self._events: deque[Any] = deque(maxlen=_EVENTS_KEPT)
+        self._events: deque[Any] = deque(maxlen=_MAX_EVENTS)
         self._displays: dict[str, Mapping[str, Any]] = {}
         self._debugger: Mapping[str, Any] | None = None
         self._engines: Mapping[str, Any] = {}
@@ -30,7 +30,7 @@ class Shown:
                 self._displays.clear()
                 # a page that opens later would take the charts of earlier runs for current ones
                 others = [event for event in self._events if event.get("kind") != "display"]
-                self._events = deque(others, maxlen=_EVENTS_KEPT)
+                self._events = deque(others, maxlen=_MAX_EVENTS)
             elif not frame.get("running"):
                 self._engines = {}
             self._state = frame

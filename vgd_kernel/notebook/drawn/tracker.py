@@ -28,18 +28,18 @@ from vgd_kernel.notebook.drawn.edits import (
     Edits,
     built,
     count,
-    discreet,
+    is_in_code,
     merged,
     moved,
     rebased,
-    recalled,
+    redacted,
     redrawn,
-    stands_in,
+    unredacted,
     without,
 )
-from vgd_kernel.notebook.drawn.identity import Mark, follow, mark_of, state_of
-from vgd_kernel.notebook.drawn.keeping import Keeping
+from vgd_kernel.notebook.drawn.identity import Fingerprint, fingerprint, follow, state_of
 from vgd_kernel.notebook.drawn.record import Sheet
+from vgd_kernel.notebook.drawn.store import EditStore
 from vgd_kernel.services.secrets.intake import Intake
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ _LONGEST = 60
 """The maximum length of a value in a conflict message."""
 
 
-class Drawn:
+class EditTracker:
     """Tracks the canvas edits of one flow.
 
     Attributes:
@@ -70,14 +70,14 @@ class Drawn:
         self.code = FlowDocument.adopt(flow.by_id())
         self.edits: Edits = {}
         self.conflicts: list[Conflict] = []
-        self._old: list[Mark] = []
+        self._old: list[Fingerprint] = []
         self._seen: set[str] = set()  # nodes of the code that were compared with old ones
-        self._marks: dict[str, tuple[Mapping[str, Any], Mark]] = {}
+        self._marks: dict[str, tuple[Mapping[str, Any], Fingerprint]] = {}
         self._passed: dict[str, set[str]] = {}  # states of nodes that the code left behind
         self._own_change = self._by_hand = False
         self._stale, self._differs = True, False
-        self.keeping = Keeping(self, notebook)
-        self.take(self.keeping.read())
+        self.store = EditStore(self, notebook)
+        self.take(self.store.read())
         flow.observe(self._changed)
 
     # Merging
@@ -85,8 +85,8 @@ class Drawn:
     @document_lock
     def settle(self) -> None:
         """Update the flow to the code's version with the edits applied."""
-        if self.keeping.error:
-            self.keeping.retry()
+        if self.store.error:
+            self.store.retry()
         if self._stale:
             self._stale = False
             self._find_nodes()
@@ -96,7 +96,7 @@ class Drawn:
                 with self._changing_itself():
                     self.flow.replace(result.entries)
                 self.show_conflicts()
-        self.keeping.flush()
+        self.store.flush()
 
     def refuse(self) -> None:
         """Raise an error if the flow has unresolved conflicts or unusable edits.
@@ -105,8 +105,8 @@ class Drawn:
             FlowError: Code and canvas changed the same field, the edits cannot be read, or it
                 is unclear which ones belong to the notebook.
         """
-        if self.keeping.problem:
-            raise FlowError(self.keeping.problem)
+        if self.store.problem:
+            raise FlowError(self.store.problem)
         if self.conflicts:
             raise FlowError(self._question(self.conflicts[0], len(self.conflicts) - 1))
 
@@ -159,7 +159,7 @@ class Drawn:
                 self.flow.insert(self.code.entry(id))
 
     @document_lock
-    def say(self, id: str, fields: Mapping[str, Any]) -> None:
+    def record_fields(self, id: str, fields: Mapping[str, Any]) -> None:
         """Record fields that the code sets, even if the canvas already has the same values."""
         if self._own_change or self._by_hand or id not in self.code:
             return
@@ -192,14 +192,14 @@ class Drawn:
     def drop(self) -> None:
         """Discard the edits, which reverts the flow to the code's version."""
         self.edits, self._old, self._stale = {}, [], True
-        self.keeping.forget()
+        self.store.forget()
         self.settle()
 
     @document_lock
     def use(self, source: str) -> None:
         """Take the edits of a source, if it is unclear which ones belong to the notebook."""
-        if self.keeping.question:
-            self.rejoin(self.keeping.choose(source))
+        if self.store.question:
+            self.rejoin(self.store.choose(source))
             self.settle()
 
     @document_lock
@@ -208,7 +208,7 @@ class Drawn:
         with self._changing_itself():
             self.code.replace(self.flow.entries())
         self.edits, self._old, self._stale = {}, [], True
-        self.keeping.forget()
+        self.store.forget()
         self.settle()
 
     @contextmanager
@@ -250,14 +250,14 @@ class Drawn:
             names[old] = name
         edited = {id for id in names if id in self.edits}
         marks = [mark._replace(id=names[mark.id]) for mark in self._old if mark.id in edited]
-        edits = moved(self._discreet(), names, {})
+        edits = moved(self._redacted(), names, {})
         return Sheet(self.flow.name, [*self.marks(), *marks], edits)
 
-    def _discreet(self) -> Edits:
+    def _redacted(self) -> Edits:
         """Return the edits without secrets."""
         registry = self.flow.registry
         edits = {
-            id: discreet(replace(edit, canvas=edit.canvas and self.stored(id, edit.canvas)),
+            id: redacted(replace(edit, canvas=edit.canvas and self.stored(id, edit.canvas)),
                          self._type(id), registry)
             for id, edit in self.edits.items()
         }  # fmt: skip
@@ -330,8 +330,8 @@ class Drawn:
         }
         self.edits = moved(self.edits, ids, configs)
         for id in self.edits.keys() & ids.values():
-            self.edits[id] = recalled(self.edits[id], self.code.entry(id), self.flow.registry)
-            if stands_in(self.edits[id], self.code.entry(id)):
+            self.edits[id] = unredacted(self.edits[id], self.code.entry(id), self.flow.registry)
+            if is_in_code(self.edits[id], self.code.entry(id)):
                 self._put(id, None)
 
     def _ready(self) -> Edits:
@@ -342,7 +342,7 @@ class Drawn:
             if edit.code is not None or not str((edit.canvas or {}).get("z")).startswith(_OLD)
         }
 
-    def marks(self) -> list[Mark]:
+    def marks(self) -> list[Fingerprint]:
         """Return the fingerprints of the nodes that the code built."""
         marks = {}
         for entry in self.code:
@@ -354,8 +354,8 @@ class Drawn:
         self._marks = marks
         return [mark for _, mark in marks.values()]
 
-    def _mark(self, entry: Mapping[str, Any]) -> Mark:
-        return mark_of(without_secrets(entry, self.flow.registry))
+    def _mark(self, entry: Mapping[str, Any]) -> Fingerprint:
+        return fingerprint(without_secrets(entry, self.flow.registry))
 
     # Changes
 
@@ -408,7 +408,7 @@ class Drawn:
             if id in self.code:
                 passed.discard(state_of(self.code.entry(id)))
             self.edits[id] = replace(edit, passed=frozenset(passed))
-        self.keeping.soon()
+        self.store.soon()
 
     def shown(self) -> None:
         """Connect to the flow's newly created canvas."""
@@ -416,7 +416,7 @@ class Drawn:
         assert canvas is not None, "it was made just now"
         canvas.widget.sync.answered = self.answered
         self.show_conflicts()
-        self.keeping.tell(again=True)
+        self.store.post_status(again=True)
 
     def show_conflicts(self) -> None:
         """Show the conflicts on the canvas."""

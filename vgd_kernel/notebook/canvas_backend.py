@@ -73,7 +73,7 @@ class RemoteRun(Questions, ABC):
         """Stop following it."""
 
 
-class Desk:
+class CanvasBackend:
     """Serves the canvases of one flow.
 
     A feature extends it with ``attach(backend)`` in its ``notebook/canvas.py``.
@@ -112,7 +112,7 @@ class Desk:
         )
         for module in parts("notebook.canvas"):
             module.attach(self)
-        self._forget = flow.observe(self._changed)
+        self._unobserve = flow.observe(self._changed)
         engine_loop().loop.call_soon_threadsafe(flow.inspection.retention.attach)
         if flow.live is not None:
             self.started(flow.live)
@@ -124,7 +124,7 @@ class Desk:
 
     def close(self) -> None:
         """Detach from the flow."""
-        self._forget()
+        self._unobserve()
         engine_loop().loop.call_soon_threadsafe(self.flow.inspection.retention.detach)
         if self.hosting is not None:
             self.hosting.close()
@@ -228,7 +228,7 @@ class Desk:
             live.send(node, msg)
             return
         engine = live.engine
-        given = dict(msg or {}) if isinstance(msg, dict) or msg is None else {"payload": msg}
+        message = dict(msg or {}) if isinstance(msg, dict) or msg is None else {"payload": msg}
         starts = starts_of(self.flow, nodes_of(self.flow, node, "to"))
 
         # one ID, so that notebook nodes wait for all its messages
@@ -236,7 +236,7 @@ class Desk:
 
         def send() -> None:
             if part == "this":
-                engine.inject(node, given)
+                engine.inject(node, message)
             for start in starts if part == "to" else ():
                 engine.inject(start, dict(begin))
 
@@ -272,7 +272,7 @@ class Desk:
 
     async def _reach(self, flow: list[Any], sandbox: bool | None = None) -> dict[str, Any]:
         """Return the paths and hosts that a flow being imported would access."""
-        from vgd_kernel.notebook.reach import preview_reach
+        from vgd_kernel.notebook.access_preview import preview_reach
 
         return await asyncio.to_thread(
             preview_reach, flow, self.folder, place="imported", name=self.flow.name, sandbox=sandbox
