@@ -1,4 +1,4 @@
-"""The catch node: hears the errors of other nodes."""
+"""The catch node: receives the errors of other nodes."""
 
 from __future__ import annotations
 
@@ -60,5 +60,4 @@ class Catch(Node):
     )
 
     def start(self, ctx: Context) -> Receive:
-        """Send on what the engine hands over."""
         return ctx.send

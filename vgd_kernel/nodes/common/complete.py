@@ -1,4 +1,4 @@
-"""The complete node: hears that other nodes have finished with a message."""
+"""The complete node: reports that other nodes have finished with a message."""
 
 from __future__ import annotations
 
@@ -36,5 +36,4 @@ class Complete(Node):
     )
 
     def start(self, ctx: Context) -> Receive:
-        """Send on what the engine hands over."""
         return ctx.send

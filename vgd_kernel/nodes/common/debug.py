@@ -31,10 +31,10 @@ TOGGLE = "__debug_active__"
 """Key of a message that switches a debug node on (true) or off (false) and is not shown."""
 
 LENGTH = 32
-"""Characters of a status; Node-RED cuts at the same length."""
+"""Maximum length of a status text, the same as in Node-RED."""
 
 _EMPTY = {"fill": "", "shape": "", "text": ""}
-"""Node-RED clears the status of a debug node by empty texts, which status nodes see."""
+"""Node-RED clears a debug node's status with empty strings, which status nodes see."""
 
 _NO_TEXT = {"text": ""}
 
@@ -78,7 +78,7 @@ class Debug(Node):
             "statusVal": hint(
                 labels={"auto": "automatic", "counter": "message count"}, when={"tostatus": [True]}
             ),
-            "active": hint(widget="hidden"),  # the button of the node switches it
+            "active": hint(widget="hidden"),  # toggled by the node's button
         },
         labels=(
             Label("JSONata", {"targetType": ["jsonata"]}),
@@ -117,9 +117,9 @@ class Debug(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave out or null."""
+        """Fill in the fields that older flows omit or set to null."""
         entry = {key: value for key, value in raw.items() if value is not None}
-        if entry.get("console") in ("true", "false"):  # as editors of before 0.20 wrote it
+        if entry.get("console") in ("true", "false"):  # written by Node-RED before 0.20
             entry["console"] = entry["console"] == "true"
         if entry.get("complete") in ("", False) and entry.get("targetType") != "jsonata":
             entry["complete"] = "false"
@@ -142,20 +142,18 @@ class Debug(Node):
 
     @property
     def whole(self) -> bool:
-        """All of the message is shown."""
+        """Whether the complete message is shown."""
         return self.targetType != "jsonata" and self.complete == "true"
 
     @property
     def defers_done(self) -> bool:
-        """Whether a message may stay undone: as in Node-RED, when its expression fails."""
+        """True for JSONata: as in Node-RED, a message whose expression fails is never done."""
         return self.targetType == "jsonata"
 
     def starts_late(self) -> bool:
-        """Tell whether it shows no status and has no expression."""
         return self.targetType != "jsonata" and not self.tostatus
 
     def start(self, ctx: Context) -> Receive | None:
-        """Compile what is shown."""
         path = self._shown_path()
         wrong = f"Invalid JSONata expression: {self.complete if self.defers_done else ''}"
         try:
@@ -165,7 +163,7 @@ class Debug(Node):
             ctx.error(wrong)
             return None
         whole, own, show_debug = self.whole, ctx.id, ctx.debug
-        panel = self.tosidebar in (True, 1)  # Node-RED takes no text for true here
+        panel = self.tosidebar in (True, 1)  # Node-RED does not accept "true" here
         in_panel = panel and self.active
         log = to_text(self.console) == "true"
         defers_done = self.defers_done
@@ -202,18 +200,15 @@ class Debug(Node):
         return receive
 
 
-# What a debug node shows of a message, and how it is written to the log.
-
-
 def shown_value(config: Debug, path: str, ctx: Context) -> Callable[[Message], Any]:
-    """Return what gives the shown value; a failing JSONata raises, a missing parent does not."""
+    """Return a getter for the shown value. Invalid JSONata raises; a missing parent does not."""
     if config.targetType != "jsonata":
         return _lenient(compile_input(path, "msg", ctx))
     return compile_input(path, "jsonata", ctx) if path else lambda msg: UNDEFINED
 
 
 def log_text(value: Any) -> str:
-    """Return a value as Node-RED writes it to its log: what may have lines begins on a new one."""
+    """Format a value as Node-RED logs it: objects and multiline strings start on a new line."""
     if isinstance(value, str):
         return f"\n{value}" if "\n" in value else value
     if isinstance(value, dict) and READ_FROM in value:
@@ -235,7 +230,7 @@ def is_about(status: Any, node: str) -> bool:
 
 
 def _lenient(evaluate: Callable[[Message], Any]) -> Callable[[Message], Any]:
-    """Return the closure with a missing parent as undefined."""
+    """Wrap a getter so that a missing parent yields undefined."""
 
     def look(msg: Message) -> Any:
         try:
@@ -252,16 +247,16 @@ def _lenient(evaluate: Callable[[Message], Any]) -> Callable[[Message], Any]:
 def status_writer(
     config: Debug, ctx: Context, value_of: Callable[[Message], Any], wrong: str
 ) -> Show | None:
-    """Return what shows a message as the node's status, None when it shows none.
+    """Return a function that shows a message as the node's status, or None if that is off.
 
     Args:
         config: The debug node.
         ctx: Its context.
-        value_of: Gives the value that the node shows in the panel.
-        wrong: The error when an expression fails.
+        value_of: Returns the value that the node shows in the panel.
+        wrong: The error message for a failed expression.
 
     Raises:
-        ExpressionError: The expression of the status does not parse.
+        ExpressionError: The status expression does not parse.
     """
     if truthy(config.tostatus):
         ctx.status("grey", "ring")
@@ -334,7 +329,7 @@ def _object(value: Any, name: str) -> Any:
 
 
 def _counter(ctx: Context, *, shown: bool) -> Show | None:
-    """Return a counter that shows at once when messages are rare, else every 0.2 s of quiet."""
+    """Return a message counter. At high rates it updates only after 0.2 s without messages."""
     count, last = 0, ctx.now()
     timer: Timer | None = None
     ctx.status("blue", "ring", "0")

@@ -1,4 +1,4 @@
-"""The inject node: starts messages by hand, at start, in intervals or by the calendar."""
+"""The inject node: creates messages manually, at startup, at intervals or on a schedule."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ Fill = Callable[[Message], None]
 """Sets one property of a message; may raise ExpressionError."""
 
 PLAIN = frozenset({"str", "num", "bool", "date"})
-"""Types of values that can be wrong only in ways that a check finds."""
+"""Value types that validation checks completely, so they cannot fail at run time."""
 
 PAYLOAD_GIVES: Shape = {
     "payload": ByField(
@@ -66,11 +66,11 @@ PAYLOAD_GIVES: Shape = {
         {"str": ("string",), "num": ("number",), "bool": ("boolean",), "bin": ("buffer",)},
     )
 }
-"""Types of the payload, by the type of its input; others may give anything."""
+"""The payload's type for each input type. Other input types may produce any value."""
 
 
 class InjectProperty(Item):
-    """One property of the message; `payload` and `topic` without a value take the fields above."""
+    """A message property. Without a value, `payload` and `topic` use the node's fields."""
 
     p: PathText = Field(default="", title="Property")
     v: Any = typed_field(None, title="Value", type_field="vt")
@@ -79,7 +79,7 @@ class InjectProperty(Item):
     @model_validator(mode="before")
     @classmethod
     def _null(cls, data: Any) -> Any:
-        """Read a null value as Node-RED does: a text of it."""
+        """Convert null to the string "null", as Node-RED does."""
         wrong = isinstance(data, dict) and data.get("v", "") is None
         return {**data, "v": "null"} if wrong else data
 
@@ -170,7 +170,7 @@ class Inject(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Give entries from before Node-RED 1.1 their list of properties; a null is a text."""
+        """Add the property list that Node-RED before 1.1 lacks, and convert null to "null"."""
         entry = dict(raw)
         for name, kind in (("topic", "str"), ("payload", raw.get("payloadType", "str"))):
             if name in entry and entry[name] is None and kind == "str":
@@ -191,15 +191,12 @@ class Inject(Node):
         return check_payload(self)
 
     def fires_on(self) -> FiresOn:
-        """Return whether it has a timer."""
         return "events" if self.once or self.repeat or self.crontab else "input"
 
     def starts_late(self) -> bool:
-        """Tell whether it only waits for its button, and has no expression."""
         return is_plain(self) and not (self.once or self.repeat or self.crontab)
 
     def start(self, ctx: Context) -> Receive:
-        """Compile the properties and set up the times."""
         (constants, fills), send = compile_properties(ctx, properties_of(self)), ctx.send
 
         def receive(msg: Message) -> None:
@@ -208,7 +205,7 @@ class Inject(Node):
             msg.update({} if is_own else constants)
             fill_message(own_fills(ctx, own) if is_own else fills, msg)
             if isinstance(given, dict):
-                msg.update(given)  # with the press of the button
+                msg.update(given)  # values sent with the button press
             send(msg)
 
         self._schedule(ctx, sender(ctx, constants, fills))
@@ -232,14 +229,11 @@ class Inject(Node):
             ctx.after(number(self.onceDelay) or 0.1, call)
 
 
-# The properties that an inject node gives a message.
-
-
 def check_payload(config: Inject) -> Inject:
-    """Return an inject node whose payload, where a property takes it, is right for its type.
+    """Validate the payload against its type, if a property uses it.
 
     Raises:
-        ValueError: It is wrong for its type.
+        ValueError: The payload is invalid.
     """
     taken = any(prop.p == "payload" and prop.v is None for prop in config.props)
     if taken and config.payload != "":
@@ -268,9 +262,9 @@ def is_plain(config: Inject) -> bool:
 def compile_properties(
     ctx: Context, properties: Iterable[tuple[str, Any, str]]
 ) -> tuple[dict[str, Any], tuple[Fill, ...]]:
-    """Return the first properties, while they are constants, and what sets the others.
+    """Return the leading constant properties, and setters for the rest.
 
-    An expression that cannot be read is told now.
+    An invalid expression is reported immediately.
     """
     constants: dict[str, Any] = {}
     fills: list[Fill] = []
@@ -287,16 +281,16 @@ def compile_properties(
 
 
 def sender(ctx: Context, constants: Message, fills: tuple[Fill, ...]) -> Callable[[], None]:
-    """Return what sends a new message with properties, unless the flow is full."""
+    """Return a timer callback that sends a new message, unless the flow is backed up."""
 
-    def tick(  # defaults, not cells: see `_switch_matching.single`
+    def tick(  # defaults, not closure cells: see `switch.single`
         ctx: PlatformContext = platform(ctx),  # noqa: B008 - looked up once
         constants: Message = constants,
         fills: tuple[Fill, ...] = fills,
         send: Send = ctx.send,
     ) -> None:
         if not ctx.has_room:
-            return  # the flow has not worked off the ticks before
+            return  # earlier messages are still queued
         msg: Message = {"_msgid": ctx.source_id(), **constants}
         try:
             if fills:
@@ -318,12 +312,12 @@ def _tell_wrong(ctx: Context, expression: str) -> None:
 
 
 def _is_constant(path: str, kind: str) -> bool:
-    """Tell whether an immutable value is set in the message itself."""
+    """Return whether this sets a top-level property to an immutable value."""
     return kind in ("str", "num", "bool") and path.isidentifier() and path != "msg"
 
 
 def compile_fill(ctx: Context, path: str, value: Any, kind: str) -> Fill | None:
-    """Return what sets one property; None when there is nothing to set."""
+    """Return a setter for one property, or None if there is nothing to set."""
     put = _with_parents(path, compile_target(path, "msg", ctx))
     if kind == "jsonata":
         return _expression_fill(ctx, put, str(value)) if value else None
@@ -338,11 +332,11 @@ def compile_fill(ctx: Context, path: str, value: Any, kind: str) -> Fill | None:
 
 
 def _with_parents(path: str, put: Put) -> Put:
-    """Return what puts a value and makes the objects around it, even when there is none."""
+    """Wrap a setter so that it creates parent objects even for an undefined value."""
     try:
         *around, last = paths.parse_message_path(path)
     except ThrownError:
-        return put  # which tells what is wrong
+        return put  # it reports the invalid path
     if not around:
         return put
 
@@ -355,8 +349,6 @@ def _with_parents(path: str, put: Put) -> Put:
 
 
 def _constant_fill(name: str, constant: Any) -> Fill:
-    """Set a property of the message itself to an immutable value."""
-
     def fill(msg: Message) -> None:
         msg[name] = constant
 
@@ -397,7 +389,7 @@ def fill_message(fills: Iterable[Fill], msg: Message) -> None:
 
 
 def own_fills(ctx: Context, properties: list[Any]) -> list[Fill]:
-    """Compile the properties that a message brought along (``__user_inject_props__``)."""
+    """Compile the properties in a message's ``__user_inject_props__``."""
     fills = [
         compile_fill(ctx, str(prop["p"]), prop.get("v", ""), str(prop.get("vt") or "str"))
         for prop in properties
@@ -407,7 +399,7 @@ def own_fills(ctx: Context, properties: list[Any]) -> list[Fill]:
 
 
 def next_time(crontab: str) -> Callable[[float], float]:
-    """Return what gives the next local time (epoch seconds) after a time; infinity: none comes.
+    """Return a function from a time to the next scheduled one (epoch seconds, or infinity).
 
     Raises:
         ExpressionError: The crontab is wrong.

@@ -28,5 +28,4 @@ class Junction(Node):
     only_reads: ClassVar[bool] = True
 
     def start(self, ctx: Context) -> Receive:
-        """Give the sender itself: a junction costs nothing but the wire."""
         return ctx.send

@@ -1,4 +1,4 @@
-"""The link call node: sends a message to a link in node and waits for what comes back."""
+"""The link call node: sends a message to a link in node and waits for the response."""
 
 from __future__ import annotations
 
@@ -82,14 +82,13 @@ class LinkCall(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what is empty; a single target was a text once."""
+        """Drop empty fields, and convert the single target of older flows to a list."""
         entry = {key: value for key, value in raw.items() if value}
         if isinstance(entry.get("links"), str):
             entry["links"] = [entry["links"]]
         return entry
 
     def start(self, ctx: Context) -> Receive:
-        """Keep the open calls until they come back or their time is over."""
         open_calls: dict[str, tuple[Message, Message, Timer]] = {}
         dynamic = self.linkType == "dynamic"
         fixed = self.links[0] if self.links else None
@@ -104,7 +103,7 @@ class LinkCall(Node):
             if call in open_calls:
                 called, _, timer = open_calls.pop(call)
                 timer.cancel()
-                ctx.done(called)  # as the called nodes left it, which may have sent another one
+                ctx.done(called)  # the original, even if another message was returned
 
         platform(ctx).on_link_return(come_back)
 

@@ -1,4 +1,4 @@
-"""The link in node: where links from other places arrive."""
+"""The link in node: receives messages from link out nodes."""
 
 from __future__ import annotations
 
@@ -30,5 +30,4 @@ class LinkIn(Node):
     links: list[str] = Field(default=[], title="Links", description="IDs of link out nodes.")
 
     def start(self, ctx: Context) -> Receive:
-        """Send on what the links bring."""
         return ctx.send

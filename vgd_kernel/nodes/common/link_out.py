@@ -1,4 +1,4 @@
-"""The link out node: sends messages to other places without a drawn wire."""
+"""The link out node: sends messages to link in nodes without a visible wire."""
 
 from __future__ import annotations
 
@@ -47,11 +47,11 @@ class LinkOut(Node):
 
     @property
     def sees_only_message(self) -> bool:
-        """Whether messages do not go back to who called."""
+        """False in return mode, which depends on the caller."""
         return self.mode == "link"
 
     def start(self, ctx: Context) -> Receive:
-        """Send on what comes in; the engine has made wires of the links."""
+        """Forward messages. The engine has already turned the links into wires."""
         if self.mode == "link":
             return ctx.send
 

@@ -14,7 +14,7 @@ from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables
 from vgd_kernel.model.runtime.platform_context import platform
 
 _START_DELAY_S = 0.1
-"""The same as for inject: whoever started the flow can listen by then."""
+"""The same delay as inject's, so that the code that started the flow can subscribe first."""
 
 
 class NotebookVariable(Node):
@@ -52,11 +52,9 @@ class NotebookVariable(Node):
     snapshot: str = hidden_field("")
 
     def is_source(self) -> bool:
-        """Tell that it sends without receiving."""
         return True
 
     def fires_on(self) -> FiresOn:
-        """Return that it sends at the start."""
         return "start"
 
     def examine(self, service: FindService) -> Iterable[tuple[str, Exception]]:
@@ -72,7 +70,7 @@ class NotebookVariable(Node):
         return variables.names()
 
     def start(self, ctx: Context) -> Receive:
-        """Copy the value at once: the cell that started the flow may change it next."""
+        """Copy the value immediately, because the cell that started the flow may change it."""
         variables = ctx.service(Variables)  # type: ignore[type-abstract]  # by protocol
 
         def read() -> Any:

@@ -1,4 +1,4 @@
-"""The sandbox node: a flow, or some of its nodes, asks to be confined."""
+"""The sandbox node: a confinement policy for a flow or some of its nodes."""
 
 from __future__ import annotations
 
@@ -97,7 +97,7 @@ class Sandbox(Node):
     )
 
     def policy(self, platform: Policy = TRUSTED) -> Policy:
-        """Return what it asks for; empty paths stand for those of the platform's policy."""
+        """Return the requested policy. Empty path lists default to the platform's."""
         lists = {name: listed(getattr(self, name)) for name in ("network", "nodes", "variables")}
         lists["read"] = listed(self.read) or platform.read
         lists["write"] = listed(self.write) or platform.write

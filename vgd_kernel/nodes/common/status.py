@@ -1,4 +1,4 @@
-"""The status node: hears status changes of other nodes."""
+"""The status node: receives the status changes of other nodes."""
 
 from __future__ import annotations
 
@@ -40,5 +40,4 @@ class Status(Node):
     )
 
     def start(self, ctx: Context) -> Receive:
-        """Send on what the engine hands over."""
         return ctx.send

@@ -1,4 +1,4 @@
-"""The trace node: chooses the messages whose way is recorded."""
+"""The trace node: samples messages for tracing."""
 
 from __future__ import annotations
 
@@ -55,7 +55,6 @@ class Trace(Node):
     )
 
     def start(self, ctx: Context) -> Receive:
-        """Compile the condition."""
         with field(ctx, "condition"):
             evaluate = compile_jsonata(self.condition, ctx) if self.condition.strip() else None
         send, random, share = ctx.send, ctx.random, self.percent / 100
@@ -63,7 +62,7 @@ class Trace(Node):
         def is_chosen(msg: Message) -> bool:
             try:
                 result = evaluate is None or evaluate(msg)
-            except ExpressionError as error:  # looking at a message must not stop it
+            except ExpressionError as error:  # tracing must never drop a message
                 ctx.status("yellow", "ring", str(error))
                 return False
             return result is not UNDEFINED and bool(result)

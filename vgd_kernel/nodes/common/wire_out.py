@@ -1,4 +1,4 @@
-"""The end of a wire that leads to another worker; placed by the platform."""
+"""The hidden node that the platform inserts where a wire leads to another worker."""
 
 from __future__ import annotations
 
@@ -27,6 +27,5 @@ class WireOutNode(Node):
     only_reads: ClassVar[bool] = True
 
     def start(self, ctx: Context) -> Receive:
-        """Give the wire itself."""
         wires = ctx.service(Wires)  # type: ignore[type-abstract]  # by protocol
         return wires.wire(ctx.id, ctx.error).send

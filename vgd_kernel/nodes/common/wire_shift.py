@@ -1,4 +1,4 @@
-"""The switch between two revisions behind a source; placed by the platform."""
+"""The hidden node that splits a source's traffic between two revisions."""
 
 from __future__ import annotations
 
@@ -26,7 +26,6 @@ class WireShiftNode(Node):
     drains: ClassVar[bool] = True
 
     def start(self, ctx: Context) -> Receive:
-        """Give the shift itself."""
         wires = ctx.service(Wires)  # type: ignore[type-abstract]  # by protocol
         shift = wires.shift(ctx.id, ctx.send, ctx.error)
         ctx.offer("shift", shift.to_json, reads=True)

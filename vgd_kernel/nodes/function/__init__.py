@@ -1,1 +1,1 @@
-"""Nodes that change, choose, compute and time single messages."""
+"""Nodes that transform, route, filter and delay individual messages."""

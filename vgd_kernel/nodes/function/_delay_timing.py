@@ -1,4 +1,4 @@
-"""Timers of the delay node that know whether something waits for them."""
+"""Timers for the delay node that keep the run busy only while messages are waiting."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from vgd_kernel.model import Context, Send, Timer
 from vgd_kernel.model.message import Message
 
 DEPTH_AFTER_S = 0.5
-"""How long the length of a queue settles before it is shown; Node-RED waits as long."""
+"""Delay before the queue length is shown, the same as in Node-RED."""
 
 
 def is_only(msg: Message, key: str) -> bool:
-    """Tell whether a message carries nothing but its id and ``key``: a command."""
+    """Return whether a message is a control message, with only its ID and ``key``."""
     return len(msg) == 2 and key in msg
 
 
@@ -25,7 +25,7 @@ def flush_count(msg: Message, waiting: int) -> int:
 
 
 def second_output(ctx: Context, outputs: int) -> Send | None:
-    """Return where messages go that are too many; None for a node that has one output."""
+    """Return the output for dropped messages, or None if the node has one output."""
     return ctx.outputs[1] if outputs == 2 and len(ctx.outputs) > 1 else None
 
 
@@ -41,7 +41,7 @@ def quietly_after(ctx: Context, delay_s: float, call: Callable[[], None]) -> Tim
 
 
 class Interval:
-    """A repeated call whose period can change; the run is busy only while something waits.
+    """A repeating timer with a variable period. The run is busy only while messages wait.
 
     Attributes:
         period_s: Seconds between two calls.
@@ -49,7 +49,6 @@ class Interval:
     """
 
     def __init__(self, ctx: Context, call: Callable[[], None]) -> None:
-        """Bind; it does not run yet."""
         self._ctx = ctx
         self._call = call
         self._timer: Timer | None = None
@@ -60,11 +59,10 @@ class Interval:
 
     @property
     def running(self) -> bool:
-        """Whether the interval runs."""
         return self._timer is not None
 
     def start(self, period_s: float, first_s: float | None = None) -> None:
-        """Start anew: the next call comes after one period, or after a time of its own."""
+        """Restart the timer. It first fires after ``first_s``, by default after one period."""
         self.stop()
         self.period_s = period_s
         wait_s = period_s if first_s is None else max(0.0, first_s)
@@ -72,13 +70,12 @@ class Interval:
         self._arm()
 
     def stop(self) -> None:
-        """Stop; harmless when it does not run."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
 
     def set_busy(self, busy: bool) -> None:
-        """Tell whether something waits for the next call."""
+        """Set whether messages are waiting for the next call."""
         if busy != self._busy:
             self._busy = busy
             if self._timer is not None:
@@ -104,13 +101,12 @@ class DepthReport:
     """Shows the length of a queue as the node's status, half a second after it changed."""
 
     def __init__(self, ctx: Context, depth: Callable[[], int]) -> None:
-        """Bind to what gives the length."""
         self._ctx = ctx
         self._depth = depth
         self._timer: Timer | None = None
 
     def later(self) -> None:
-        """Show the length soon; several calls make one status."""
+        """Schedule a status update. Repeated calls are coalesced."""
         if self._timer is None:
             self._timer = quietly_after(self._ctx, DEPTH_AFTER_S, self._show)
 
@@ -119,5 +115,4 @@ class DepthReport:
         self.now()
 
     def now(self) -> None:
-        """Show the length at once."""
         self._ctx.status("blue", "dot", str(self._depth()))

@@ -1,4 +1,4 @@
-"""Python code of a flow's author, compiled once into a function of a message.
+"""Compiles a node's Python code into a message handler, and defines the objects it can use.
 
 The code is the body of a function that gets ``msg`` and may ``return``, or a module with
 ``def handle(msg)``. Besides Python it sees ``node``, ``context``, ``flow``, ``global_``, ``env``,
@@ -33,13 +33,13 @@ Function = Callable[[Message], Any]
 
 
 HANDLE = "handle"
-"""Name of the function that a module of an author defines."""
+"""Name of the function that module-style code defines."""
 
 BODY = "<body>"
-"""Name of the function that is made of a body; code cannot use it."""
+"""Name of the function that wraps body-style code. User code cannot refer to it."""
 
 MOST_SOURCES = 4096
-"""Sources whose code is kept: a deployment compiles none of them again."""
+"""Size of the compile cache, which saves recompiling on each deployment."""
 
 
 @lru_cache(MOST_SOURCES)
@@ -77,30 +77,30 @@ _FILE = "<node>"
 
 
 def _placed(code: CodeType, where: str) -> CodeType:
-    """Return code that names another place in tracebacks."""
+    """Return the code with another file name for tracebacks."""
     inner = tuple(_placed(c, where) if isinstance(c, CodeType) else c for c in code.co_consts)
     return code.replace(co_filename=where, co_consts=inner)
 
 
 def is_body(source: str) -> bool:
-    """Tell whether a source is a body for certain, so that it is not carried out when it loads."""
+    """Return whether the source is definitely a function body, so loading it runs nothing."""
     return "def handle" not in source
 
 
 class _Waits(ast.NodeVisitor):
-    """Finds out whether code waits, looking not into functions that it defines."""
+    """Detects ``await`` in code, ignoring nested functions."""
 
     def __init__(self) -> None:
         self.found = False
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> None:
-        """Leave it out."""
+        """Skip nested functions."""
 
     def visit_AsyncFunctionDef(self, node: ast.AsyncFunctionDef) -> None:
-        """Leave it out."""
+        """Skip nested functions."""
 
     def visit_Lambda(self, node: ast.Lambda) -> None:
-        """Leave it out."""
+        """Skip lambdas."""
 
     def _wait(self, node: ast.AST) -> None:
         self.found = True
@@ -123,25 +123,24 @@ def _function(body: list[ast.stmt]) -> ast.stmt:
 
 
 class PythonStore:
-    """One context scope as author's code sees it: by name, or by property path."""
+    """A context scope for user code, accessed by key or property path."""
 
     __slots__ = ("_store",)
 
     def __init__(self, ctx: Context, scope: Scope) -> None:
-        """Bind the store of a scope."""
         self._store = ctx.context(scope)
 
     def get(
         self, path: str | Sequence[str], default: Any = None, store: str = DEFAULT_STORE
     ) -> Any:
-        """Return a value, the default when it is not there; of a list of paths a list."""
+        """Return a value, or the default if it is missing. A list of paths returns a list."""
         if not isinstance(path, str):
             return [self.get(one, default, store) for one in path]
         found = self._store.get(path, store)
         return default if found is UNDEFINED else found
 
     def entries(self, key: str, default: Any = None, store: str = DEFAULT_STORE) -> Any:
-        """Do what `get` does, for code that only looks up entries of the result."""
+        """Like `get`, for code that only looks up entries of the result."""
         if is_large_in_engine(self._store, key, store):
             return Entries(partial(self._store.get, store=store), key)
         return self.get(key, default, store)
@@ -149,9 +148,9 @@ class PythonStore:
     def set(
         self, path: str | Sequence[str], value: Any, store: str = DEFAULT_STORE
     ) -> Awaitable[None] | None:
-        """Set a value; None is a value. A list of paths takes a list of as many values.
+        """Set a value, which may be None. A list of paths takes a list of as many values.
 
-        With the store ``replicated``, await the result to go on when the value is committed.
+        With the ``replicated`` store, await the result to wait until the value is committed.
         """
         if isinstance(path, str):
             self._store.set(path, value, store)
@@ -168,26 +167,22 @@ class PythonStore:
         return self._store.keys(store)
 
     def __getitem__(self, path: str) -> Any:
-        """Return a value; KeyError when it is not there."""
         found = self._store.get(path)
         if found is UNDEFINED:
             raise KeyError(path)
         return found
 
     def __setitem__(self, path: str, value: Any) -> None:
-        """Set a value."""
         self.set(path, value)
 
     def __contains__(self, path: str) -> bool:
-        """Tell whether a value is there."""
         return self._store.get(path) is not UNDEFINED
 
 
 class PythonNode:
-    """The object ``node`` of author's code: what Node-RED's function node offers."""
+    """The ``node`` object of user code, modeled on Node-RED's function node."""
 
     def __init__(self, ctx: Context) -> None:
-        """Bind the node's context."""
         self._ctx = ctx
         self._send = ctx.outputs[0] if ctx.outputs else None
         self.id = ctx.id
@@ -205,7 +200,7 @@ class PythonNode:
         return folder_of(self._ctx.service).path.absolute()
 
     def send(self, result: Emitted, clone: bool = True) -> None:
-        """Send a message, or messages per output, at once; what is sent is copied.
+        """Send a copy of a message, or of one message per output, immediately.
 
         With ``clone=False`` the first wire gets the object itself, as in Node-RED: the code must
         not change it afterwards.
@@ -226,17 +221,17 @@ class PythonNode:
         self._ctx.log(str(text), level="warn")
 
     def status(self, status: Mapping[str, Any] | str | None = None) -> None:
-        """Set the status: ``{"fill", "shape", "text"}``, a text, or nothing to clear it."""
+        """Set the status from a ``{"fill", "shape", "text"}`` dict or a string, or clear it."""
         found: dict[str, Any] = {"text": status} if isinstance(status, str) else dict(status or {})
         text = found.get("text", "")
         self._ctx.status(found.get("fill", ""), found.get("shape", ""), str(text))
 
     def done(self, msg: Message) -> None:
-        """Tell that a message is handled (complete nodes hear it)."""
+        """Mark a message as handled, which triggers complete nodes."""
         self._ctx.done(msg)
 
     def on(self, event: Literal["close"], call: Callable[[], Awaitable[None] | None]) -> None:
-        """Call something when the node stops."""
+        """Register a callback for when the node stops."""
         if event != "close":
             raise ExpressionError(
                 f'node.on("{event}") is not supported. The only available event is "close".'
@@ -245,16 +240,15 @@ class PythonNode:
 
 
 class PythonEnvironment:
-    """The environment as author's code sees it: both ``env("X")`` and ``env.get("X")``."""
+    """The ``env`` object of user code. Both ``env("X")`` and ``env.get("X")`` work."""
 
     __slots__ = ("_ctx",)
 
     def __init__(self, ctx: Context) -> None:
-        """Bind the node's context."""
         self._ctx = ctx
 
     def get(self, name: str, default: Any = None) -> Any:
-        """Return a value, the default when no level has it."""
+        """Return a variable's value, or the default if it is not defined."""
         found = self._ctx.env(name)
         return default if found is UNDEFINED else found
 
@@ -262,7 +256,7 @@ class PythonEnvironment:
 
 
 def names(ctx: Context) -> dict[str, Any]:
-    """Return the names that author's code finds besides Python's own."""
+    """Return the globals that user code gets in addition to Python's built-ins."""
     return {
         "__name__": f"node_{re.sub('[^A-Za-z0-9_]', '_', ctx.id)}",
         "node": PythonNode(ctx),
@@ -276,12 +270,12 @@ def names(ctx: Context) -> dict[str, Any]:
 
 
 def load(source: str | CodeType, namespace: dict[str, Any], *, where: str) -> Function:
-    """Return the function of a source, its module code carried out.
+    """Run the module-level code and return the message function.
 
     Args:
-        source: The author's code, or what `compile_code` has made of it.
-        namespace: What it sees; gets what it defines.
-        where: How tracebacks name it; empty for no place of its own, which costs least.
+        source: The user's code, or the result of `compile_code`.
+        namespace: The code's globals, which receive its definitions.
+        where: The file name for tracebacks. An empty string is fastest.
 
     Raises:
         ExpressionError: A syntax error, or the module code raised; names the line.
@@ -298,13 +292,13 @@ def load(source: str | CodeType, namespace: dict[str, Any], *, where: str) -> Fu
         raise ExpressionError(
             f"{type(error).__name__}: {error}. Fix the code so that it loads."
         ) from error
-    # a body does not stay among its own names: nothing would go with its node then
+    # Remove the body from its globals: that cycle would keep the node's objects alive.
     function: Function = namespace.pop(BODY, None) or answering_calls(namespace[HANDLE])
     return function
 
 
 def load_in_folder(source: str, namespace: dict[str, Any], ctx: Context, *, where: str) -> Function:
-    """Do what `load` does, for code whose files and imports start at the flow's folder.
+    """Like `load`, but relative paths and imports start at the flow's folder.
 
     Raises:
         ExpressionError: See `load`.
@@ -325,7 +319,7 @@ def mentions_files(source: str) -> bool:
 
 
 def router(ctx: Context) -> Callable[[Any, Any], None]:
-    """Return what sends a result, given the id of the incoming message and the result.
+    """Return a function that sends a result, given the incoming message's ID.
 
     A new message gets that id, as in Node-RED.
     """
@@ -354,7 +348,7 @@ def receiver(function: Function, ctx: Context) -> Receive:
 
         return receive_later
 
-    def receive(  # defaults, not cells: see `_switch_matching.single`
+    def receive(  # defaults, not closure cells: see `switch.single`
         msg: Message,
         function: Function = function,
         send: Send = send,

@@ -1,4 +1,4 @@
-"""``display(value)`` of author's code: below its node stands what a notebook would show."""
+"""``display(value)`` for user code: shows a value below the node, as a notebook would."""
 
 from __future__ import annotations
 
@@ -36,14 +36,14 @@ def display_from_threads(ctx: Context) -> Display:
 
     def display(*values: Any) -> None:
         for value in values:
-            for bundle in _bundles(value):  # made here: the code may change the value next
+            for bundle in _bundles(value):  # rendered now, before the code can change it
                 loop.call_soon_threadsafe(ctx.display, bundle)
 
     return display
 
 
 def _bundles(value: Any) -> list[dict[str, Any]]:
-    """Return what a notebook would show of a value: it, nothing, or the figures it stands for."""
+    """Return the MIME bundles that a notebook would show for a value or its figures."""
     if isinstance(value, ModuleType) and hasattr(value, "get_fignums"):  # matplotlib.pyplot
         return [_drawn(value.figure(number)) for number in value.get_fignums()]
     part = value
@@ -56,7 +56,7 @@ def _bundles(value: Any) -> list[dict[str, Any]]:
 
 
 def _drawn(figure: Any) -> dict[str, Any]:
-    """Return a figure of Matplotlib as a picture, and close it, as a notebook does."""
+    """Render a Matplotlib figure as PNG and close it, as a notebook does."""
     file = io.BytesIO()
     figure.savefig(file, format="png", bbox_inches="tight")
     if pyplot := sys.modules.get("matplotlib.pyplot"):
@@ -69,7 +69,7 @@ def _bundle(value: Any) -> dict[str, Any]:
         return {PLOTLY: to_jsonable(value.to_plotly_json())}
     try:
         from IPython.core.formatters import format_display_data
-    except ImportError:  # a worker may do without
+    except ImportError:  # workers may not have IPython
         return {"text/plain": repr(value)}
     bundle: dict[str, Any] = format_display_data(value)[0]
     return bundle

@@ -1,6 +1,6 @@
-"""Python code that only looks up entries of a context value gets those entries, not the value.
+"""Optimization: Python code that only looks up entries of a context value fetches just those.
 
-This matters where JavaScript keeps changing a large value: all of it would cross for each message.
+Otherwise a large value that JavaScript keeps changing would be copied for each message.
 """
 
 from __future__ import annotations
@@ -24,7 +24,6 @@ class Entries:
     """Stands in for a dictionary or list in code that `mark_lookups` has checked."""
 
     def __init__(self, get: Callable[[str], Any], path: str) -> None:
-        """Take what reads a path of the store, and the path of the value."""
         self._get, self._path = get, path
         self._length = get(f"{path}.length")
 
@@ -35,18 +34,15 @@ class Entries:
         return {} if (entry := self._get(path)) is UNDEFINED else {key: entry}
 
     def __getitem__(self, key: Any) -> Any:
-        """Return an entry."""
         length = self._length
         is_index = type(key) is type(length) is int and -length <= key < length
         item = self._get(f"{self._path}[{key % length}]") if is_index else UNDEFINED
         return self._around(key)[key] if item is UNDEFINED else item
 
     def __contains__(self, key: Any) -> bool:
-        """Tell whether there is such an entry."""
         return key in self._around(key)
 
     def get(self, key: Any, default: Any = None, /) -> Any:
-        """Return an entry, or the default."""
         return self._around(key).get(key, default)
 
 

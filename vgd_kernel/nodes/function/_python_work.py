@@ -1,4 +1,4 @@
-"""Python code of a flow's author that works beside the loop, on its message alone."""
+"""Runs a Python node's code off the event loop: in a thread, in a process or on Dask."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from vgd_kernel.nodes.function._python_code import Function, compile_code, load
 from vgd_kernel.nodes.function._python_display import Display
 
 LOOP_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state"})
-"""Names that code with the flow has: what they reach is not thread-safe."""
+"""Names that are available only on the event loop, because they are not thread-safe."""
 
 _CO_COROUTINE = 0x80
 
@@ -26,13 +26,13 @@ _loading = threading.Lock()
 
 @dataclass(frozen=True, slots=True)
 class PythonWork:
-    """The code as it travels.
+    """A node's code as a picklable callable.
 
     Attributes:
-        source: The author's code.
-        where: How tracebacks name it; may be empty.
-        start: Names the start of the node: after another one its module code runs again.
-        display: Shows values below the node; None where the code is away from it.
+        source: The user's code.
+        where: The file name for tracebacks. It may be empty.
+        start: Identifies this start of the node, so that the module code runs again on a restart.
+        display: Shows values below the node. None in other processes.
     """
 
     source: str
@@ -100,7 +100,7 @@ def loading_first(
 
 
 def bound_to_loop(source: str) -> str:
-    """Return what keeps code with the flow: ``await``, or a name; empty when nothing does.
+    """Return ``await`` or the name that ties code to the event loop, or an empty string.
 
     Raises:
         ExpressionError: A syntax error.

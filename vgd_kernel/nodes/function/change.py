@@ -41,18 +41,18 @@ from vgd_kernel.model.values.typed_inputs import (
 _ANY = ["msg", "flow", "global"]
 
 Step = Callable[[Message], bool | None]
-"""Changes a message; False ends it here, None leaves it undone as well."""
+"""Modifies a message. False drops the message, and None drops it without marking it done."""
 
 TARGETS = ("msg", "flow", "global")
 
 _PLAIN = frozenset({None, "", "msg", "str", "num", "bool", "date"})
-"""Types of values that can be wrong only in ways that a check finds."""
+"""Value types that validation checks completely, so they cannot fail at run time."""
 
 Replace = Callable[[Any, Any, bool], Any]
 """``(current, value, to_boolean)`` gives the new value, NO_MATCH when nothing matches."""
 
 NO_MATCH: Any = object()
-"""What a search gives that found nothing."""
+"""The result of a search without a match."""
 
 
 class ChangeRule(Item):
@@ -95,7 +95,7 @@ class ChangeRule(Item):
     @model_validator(mode="before")
     @classmethod
     def _upgrade(cls, data: Any) -> Any:
-        """Give rules of older versions their types."""
+        """Add the type fields that rules from older versions lack."""
         if not isinstance(data, Mapping):
             return data
         rule = {key: value for key, value in data.items() if value is not None}
@@ -111,11 +111,11 @@ class ChangeRule(Item):
         return rule
 
     def is_plain(self) -> bool:
-        """Tell whether only constants and properties of the message are in it."""
+        """Return whether the rule uses only constants and message properties."""
         return self.pt == "msg" and {self.tot, self.fromt} <= _PLAIN
 
     def may_lose(self) -> bool:
-        """Tell whether messages can end at the rule without an error."""
+        """Return whether the rule can drop a message without an error."""
         return self.pt not in TARGETS or (self.t == "change" and self.pt != "msg")
 
     @checked
@@ -215,16 +215,14 @@ class Change(Node):
 
     @property
     def defers_done(self) -> bool:
-        """Whether a message can end here without being done: for Node-RED's complete nodes."""
+        """Whether a message can be dropped without triggering complete nodes, as in Node-RED."""
         return any(rule.may_lose() for rule in self.rules)
 
     @property
     def sees_only_message(self) -> bool:
-        """Whether no rule has to do with contexts or expressions."""
         return self.starts_late()
 
     def starts_late(self) -> bool:
-        """Tell whether no rule has an expression or a pattern."""
         return all(rule.is_plain() for rule in self.rules)
 
     def start(self, ctx: Context) -> Receive | None:
@@ -269,9 +267,9 @@ class Change(Node):
 
 
 def _setting(name: str, value: str | float, send: Send) -> Receive:
-    """Return the handler that gives each message one value."""
+    """Return a handler that sets one property to a constant."""
 
-    def receive(  # defaults, not cells: see `_switch_matching.single`
+    def receive(  # defaults, not closure cells: see `switch.single`
         msg: Message, name: str = name, value: str | float = value, send: Send = send
     ) -> None:
         msg[name] = value
@@ -284,13 +282,13 @@ def _setting(name: str, value: str | float, send: Send) -> Receive:
 
 
 def compile_rule(rule: ChangeRule, ctx: Context) -> list[Step]:
-    """Return the steps of a rule; one of a kind that is not known does nothing.
+    """Return the steps of a rule. A rule of an unknown kind does nothing.
 
     Raises:
-        ExpressionError: JSON, JSONata or the pattern of the rule is wrong: nothing can run.
+        ExpressionError: The rule's JSON, JSONata or regular expression is invalid.
     """
     if rule.pt not in TARGETS:
-        return [lambda msg: None]  # Node-RED: the message ends here
+        return [lambda msg: None]  # Node-RED drops the message
     constant = constant_of(rule)
     if constant is not None:
         return [_set_constant(*constant)]
@@ -304,7 +302,7 @@ def compile_rule(rule: ChangeRule, ctx: Context) -> list[Step]:
 
 
 def constant_of(rule: ChangeRule) -> tuple[str, str | float] | None:
-    """Return name and value when a rule gives the message itself an immutable one: the hot case."""
+    """Return (name, value) if a rule sets a top-level property to a scalar: the fast path."""
     is_set = rule.t == "set" and rule.pt == "msg" and rule.p.isidentifier()
     if not is_set or rule.to is None or rule.tot not in (None, "", "str", "num", "bool"):
         return None
@@ -328,7 +326,7 @@ _READ_LATER = frozenset({"msg", "flow", "global", "date"})
 
 
 def _constant(value: Any, kind: str, ctx: Context) -> Any:
-    """Return a value as it stands in the rule, for all kinds that are not known, too."""
+    """Return a rule's constant value. A value of an unknown type is returned unchanged."""
     if value is None:
         return UNDEFINED
     if kind in ("num", "bool"):
@@ -381,12 +379,12 @@ def _set_step(
 
 
 def _copied(value: Any) -> Any:
-    """Return a deep copy; of an error Node-RED's has nothing."""
+    """Return a deep copy. As in Node-RED, an error becomes an empty object."""
     return {} if isinstance(value, ErrorValue) else clone_value(value)
 
 
 def _set_plain(name: str, evaluate: Evaluate) -> Step:
-    """Set a property of the message itself to what an expression gives: nothing can refuse it."""
+    """Return a step that sets a top-level property, which cannot fail."""
 
     def step(msg: Message) -> bool:
         try:
@@ -409,7 +407,7 @@ def _is_reference(error: ThrownError) -> bool:
 def _putter(
     path: str, target: Target, ctx: Context, *, warns: bool = True
 ) -> Callable[[Message, Any], bool]:
-    """Return what puts a value and tells whether the message goes on."""
+    """Return a setter that returns whether to keep processing the message."""
     if target == "msg" and path.isidentifier() and path != "msg":
         return _plain_putter(path)
     put = compile_target(path, target, ctx)
@@ -422,13 +420,13 @@ def _putter(
             if target != "msg" and not _is_reference(error):
                 ctx.error(error, msg)
                 return False
-        return True  # Node-RED: a path that is wrong skips the rule
+        return True  # Node-RED: an invalid path skips the rule
 
     return put_value
 
 
 def _plain_putter(name: str) -> Callable[[Message, Any], bool]:
-    """Put a value into the message itself: nothing can refuse it."""
+    """Return a setter for a top-level property, which cannot fail."""
 
     def put_value(msg: Message, item: Any) -> bool:
         if item is UNDEFINED:
@@ -455,7 +453,7 @@ def _delete_step(path: str, target: Target, ctx: Context) -> Step:
 
 
 def _move_steps(rule: ChangeRule, ctx: Context) -> list[Step]:
-    """Return set and delete; a move inside of one object goes by a property in between."""
+    """Return set and delete steps. A move within one object uses a temporary property."""
     to = to_text(rule.to or "")
     if rule.tot not in TARGETS:
         raise ExpressionError(f"Invalid target type {rule.tot!r}; expected msg, flow or global.")
@@ -477,7 +475,7 @@ def _move_steps(rule: ChangeRule, ctx: Context) -> list[Step]:
 
 
 def _move_plain(name: str, to: str, between: str) -> Step:
-    """Move a property of the message itself, as the four steps by ``between`` would."""
+    """Move a top-level property, with the same result as the four steps through ``between``."""
 
     def step(msg: Message) -> bool:
         if name in msg:
@@ -515,7 +513,7 @@ def _change_step(rule: ChangeRule, ctx: Context) -> Step:
             return True
         found = replace(current, value, kind == "bool" and in_message)
         if found is NO_MATCH:
-            return in_message or None  # Node-RED: the message ends when a context value differs
+            return in_message or None  # Node-RED drops it if a context value differs
         return put(msg, found)
 
     return step
@@ -525,15 +523,15 @@ def _change_step(rule: ChangeRule, ctx: Context) -> Step:
 
 
 def compile_search(source: Any, kind: str, ctx: Context) -> Callable[[Message], Replace]:
-    """Return the closure that gives the search for a message.
+    """Return a function that returns the search-and-replace operation for a message.
 
     Args:
-        source: What is searched, as the author entered it.
-        kind: Its type; with msg, flow or global each message gives it anew.
-        ctx: The node.
+        source: The search term, as the user entered it.
+        kind: Its type. msg, flow and global are evaluated for each message.
+        ctx: The node's context.
 
     Raises:
-        ExpressionError: The pattern is wrong.
+        ExpressionError: The regular expression is invalid.
     """
     text = to_text("" if source is None else source)
     if kind not in ("msg", "flow", "global"):
@@ -551,7 +549,7 @@ def compile_search(source: Any, kind: str, ctx: Context) -> Callable[[Message], 
         if not found:
             wrong = f"Invalid 'from' property: unsupported type: {type_name(searched)}"
             ctx.error(ThrownError(wrong), msg)
-            return _search(None, "", None, 0)  # Node-RED goes on without it
+            return _search(None, "", None, 0)  # Node-RED continues without a search term
         pattern = _literal(searched) if found == "str" else searched
         number = to_number(searched) if found == "num" else 0
         is_pattern = isinstance(pattern, re.Pattern)
@@ -575,7 +573,7 @@ def _type_of(searched: Any) -> str:
 
 
 def _search(searched: Any, kind: str, pattern: re.Pattern[str] | None, number: float) -> Replace:
-    """Return a search: a text is searched, a number or boolean has to be equal."""
+    """Return a replacer. Strings are searched, and numbers and booleans must be equal."""
 
     def replace(current: Any, value: Any, to_boolean: bool) -> Any:
         if isinstance(current, str):

@@ -1,4 +1,4 @@
-"""The delay node: waits with messages, or limits their rate."""
+"""The delay node: delays messages or limits their rate."""
 
 from __future__ import annotations
 
@@ -164,7 +164,7 @@ class Delay(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty."""
+        """Drop the empty fields of older flows, so that the defaults apply."""
         units = ("timeoutUnits", "rateUnits", "randomUnits", "nbRateUnits", "outputs")
         return {key: value for key, value in raw.items() if value or key not in units}
 
@@ -177,13 +177,13 @@ class Delay(Node):
         return self
 
     def holding_mode(self) -> str:
-        """Return what must stay the same for a changed node to take over the held messages."""
+        """Return a key that must match for a redeployed node to take over the held messages."""
         if self.pauseType in ("delay", "delayv", "random"):
             return "pause"
         return f"{self.pauseType} {self.drop} {self.interval_s()}"
 
     def start(self, ctx: Context) -> Receive | None:
-        """Choose the way of waiting; with none that is known, messages end here."""
+        """Choose the handler for the mode. An unknown mode drops all messages."""
         if self.pauseType in _KINDS:
             ctx.on_close(ctx.status)
         match self.pauseType:
@@ -227,29 +227,26 @@ class Delay(Node):
         )
 
     def rate_of(self, msg: Message) -> float | None:
-        """Return the interval in seconds that a message asks for, None when it may or does not."""
+        """Return ``msg.rate`` in seconds, or None if it is missing or not allowed."""
         if not self.allowrate or "rate" not in msg:
             return None
         asked = parse_float(msg["rate"])
         return None if math.isnan(asked) else max(asked / 1000, 0.001)
 
 
-# Messages that each wait their own time: fixed, random, or set by the message.
-
-
 class Pause:
-    """Holds every message for a time."""
+    """Delays each message by a fixed time, a random time, or ``msg.delay``."""
 
     def __init__(
         self, ctx: Context, wait: Callable[[Message], float], *, shows: bool, variable: bool = False
     ) -> None:
-        """Start with nothing waiting.
+        """Restore the messages that were held before a restart.
 
         Args:
-            ctx: The node.
-            wait: Gives the seconds that a message waits.
-            shows: Show the number of waiting messages as status.
-            variable: Messages set their time; Node-RED shows more statuses then.
+            ctx: The node's context.
+            wait: Returns a message's delay in seconds.
+            shows: Show the number of waiting messages as the status.
+            variable: Messages set their delay. Node-RED updates the status more often then.
         """
         self._ctx = ctx
         self._wait = wait
@@ -321,17 +318,13 @@ class Pause:
         self._ctx.status("blue", "dot", str(len(self._waiting)))
 
 
-# Rate limits over all messages: queue what is too much, or drop it.
-
-
 class QueueRate:
-    """Sends the first message at once and queues the others, one per interval."""
+    """A rate limiter that sends the first message immediately and queues the others."""
 
     def __init__(self, config: Delay, ctx: Context) -> None:
-        """Start with an empty queue."""
         self._config = config
         self._ctx = ctx
-        self._queue: deque[tuple[Message, Message]] = deque()  # what is sent, what came
+        self._queue: deque[tuple[Message, Message]] = deque()  # (copy to send, original)
         self._interval = Interval(ctx, self._tick)
         self._limits = limits_of(ctx.service)
         self._rate_s = config.interval_s()
@@ -427,10 +420,9 @@ class QueueRate:
 
 
 class DropRate:
-    """Lets a message pass when one interval has gone since the last; others are dropped."""
+    """A rate limiter that drops messages until one interval has passed since the last one."""
 
     def __init__(self, config: Delay, ctx: Context) -> None:
-        """Let the first message pass."""
         self._config = config
         self._ctx = ctx
         self._rate_s = config.interval_s()
@@ -468,21 +460,11 @@ class DropRate:
         ctx.done(msg)
 
 
-# Rate limits with a window: bursts, and the last message of each topic.
-
-
 class Burst:
-    """Lets so many messages pass in each window; each one frees its place after the window."""
+    """A sliding-window rate limiter: each message occupies a slot for one window."""
 
     def __init__(self, ctx: Context, most: float, window_s: float, rest: Send | None) -> None:
-        """Start with all places free.
-
-        Args:
-            ctx: The node.
-            most: Messages per window.
-            window_s: Length of the window in seconds.
-            rest: Takes what is too much.
-        """
+        """Allow ``limit`` messages per window, and send the excess to ``rest``."""
         self._ctx = ctx
         self._most = most
         self._window_s = window_s
@@ -519,14 +501,14 @@ class Burst:
 
 
 class TopicQueue:
-    """Keeps the last message of each topic; each interval sends the oldest one, or all.
+    """Holds the latest message of each topic, and sends the oldest one, or all, at each interval.
 
-    Where a message sets another rate, Node-RED goes on with the interval of the plain rate limit:
-    it sends one message at a time, ends when none is left, and begins with the next other rate.
+    Once a message sets a different rate, Node-RED switches to the plain rate limiter's timer. It
+    sends one message at a time, stops when the queue is empty, and restarts at the next rate
+    change.
     """
 
     def __init__(self, config: Delay, ctx: Context, *, all_at_once: bool) -> None:
-        """Start the interval."""
         self._config = config
         self._ctx = ctx
         self._all = all_at_once
@@ -539,7 +521,7 @@ class TopicQueue:
         self._resume(ctx.keep(self._held))
 
     def _resume(self, kept: list[dict[str, Any]]) -> None:
-        """Go on with what was kept, where it was; else begin."""
+        """Restore the saved messages and timer, or start a new timer."""
         for piece in kept:
             self._queue[_key(piece["msg"]["topic"])] = piece["msg"]
         if kept:
@@ -576,7 +558,7 @@ class TopicQueue:
             for held in self._queue.values():
                 self._ctx.done(held)
             self._queue.clear()
-            self._rate_s = self._config.interval_s()  # the interval goes on as it is
+            self._rate_s = self._config.interval_s()  # the running timer is not changed
             self._ctx.status("", "", "reset")
             self._ctx.done(msg)
         self._interval.set_busy(bool(self._queue))
@@ -596,11 +578,11 @@ class TopicQueue:
         self._depth.later()
 
     def _flush(self, msg: Message) -> None:
-        """Send what waits; a message of only id and topic was a command and is dropped."""
+        """Send the queued messages. Control messages, with only an ID and topic, are dropped."""
         flush = msg["flush"]
         is_count = type(flush) in (int, float) and math.isfinite(flush)
         for _ in range(math.floor(flush) if is_count else flush_count(msg, len(self._queue))):
-            if not self._queue:  # Node-RED takes one that is not there
+            if not self._queue:  # Node-RED reads past the end of the queue
                 said = "Cannot read properties of undefined (reading 'msg')"
                 raise ThrownError(said, kind="TypeError")
             held = self._take()

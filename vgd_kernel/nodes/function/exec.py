@@ -1,4 +1,4 @@
-"""The exec node: runs a command of the system."""
+"""The exec node: runs a system command."""
 
 from __future__ import annotations
 
@@ -37,13 +37,13 @@ from vgd_kernel.system.process import PIPE, Process, signal_name, signal_program
 _ARGUMENT = re.compile(r'(?:[^\s"]+|"[^"]*")+')
 
 MOST_BYTES = 10_000_000
-"""How much of an output is gathered before the command is ended; Node-RED's default."""
+"""Maximum output before the command is killed; Node-RED's default."""
 
 CHUNK_BYTES = 64 * 1024
-"""How much is read at a time from a running command."""
+"""Read size for a running command's output."""
 
 GRACE_S = 1.0
-"""How long a command that is told to end at stop may take before it is killed."""
+"""Time that a command gets to exit when the node stops, before it is killed."""
 
 _BASH = "/bin/bash"
 
@@ -120,7 +120,6 @@ class Exec(Node):
         return entry
 
     def start(self, ctx: Context) -> Receive:
-        """Read the path of what is appended."""
         get = None
         if self.addpay:
             get = compile_input(self.addpay, "msg", ctx)
@@ -140,20 +139,11 @@ class Exec(Node):
         return receive
 
 
-# The two ways in which an exec node runs a command.
-
-
 class Commands:
-    """Runs commands for messages; many may run at once."""
+    """Runs an exec node's commands concurrently, in exec mode or spawn mode."""
 
     def __init__(self, ctx: Context, *, timeout_s: float, plain_code: bool) -> None:
-        """Start with none running.
-
-        Args:
-            ctx: The node.
-            timeout_s: When a command is told to end; 0: never.
-            plain_code: The old style: the code alone on the third output.
-        """
+        """A ``timeout_s`` of 0 means no timeout. ``plain_code`` sends the legacy return code."""
         self._ctx = ctx
         self._timeout_s = timeout_s
         self._plain_code = plain_code
@@ -209,7 +199,7 @@ class Commands:
     def _result(
         self, process: Process, line: str, errors: bytes, too_much: TooMuchOutputError | None
     ) -> dict[str, Any] | None:
-        """Return how a shell ended, for the third output; None: nothing to tell."""
+        """Return a shell's exit status for the third output, or None to send nothing."""
         name = signal_name(process.returncode)
         if too_much is not None:
             code = "ERR_CHILD_PROCESS_STDIO_MAXBUFFER"
@@ -254,7 +244,7 @@ class Commands:
     async def _pass_on(self, msg: Message, stream: asyncio.StreamReader, port: int) -> None:
         async for data in chunks(stream):
             self._ctx.outputs[port](clone(msg) | {"payload": text_or_bytes(data)})
-            await self._ctx.room()  # what is not read fills the pipe: the command waits
+            await self._ctx.room()  # backpressure: a full pipe blocks the command
 
     def _tell_end(self, msg: Message, code: int | None, name: str | None) -> None:
         if code is None:
@@ -275,13 +265,10 @@ def _unquoted(argument: str) -> str:
     return argument[1:-1] if quoted else argument
 
 
-# Processes of the exec node: starting, reading, ending them.
-
-
 def _let_commands_hear_interrupts() -> None:
-    """Ignore SIGINT by a handler where it is ignored as such, which commands would inherit.
+    """Replace SIG_IGN for SIGINT with a no-op handler, so that commands do not inherit it.
 
-    Shells start what they put into the background like that. Only the main thread can.
+    Shells start background jobs with SIGINT ignored. This works only in the main thread.
     """
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         with contextlib.suppress(ValueError):
@@ -347,23 +334,22 @@ async def chunks(stream: asyncio.StreamReader) -> AsyncIterator[bytes]:
 
 
 def text_or_bytes(data: bytes) -> str | bytes:
-    """Return data as text where it can be read as such."""
+    """Return the data as a string if it is valid UTF-8."""
     text = readable(data)
     return data if text is None else text
 
 
 class Processes:
-    """The running processes of a node, by id of the process."""
+    """A node's running processes, by PID."""
 
     def __init__(self) -> None:
-        """Start with none."""
         self._running: dict[int, Process] = {}
 
     @contextlib.asynccontextmanager
     async def kept(self, process: Process) -> AsyncIterator[Callable[[], None]]:
-        """Keep a process until it has ended; give what tells it to end.
+        """Track a process for the duration of the block, and yield a function that terminates it.
 
-        When the block ends early (at stop, or by an error) the process is ended.
+        If the block exits early, on a stop or an error, the process is stopped.
         """
         self._running[process.pid] = process
         try:
@@ -373,11 +359,11 @@ class Processes:
             await process.stop(GRACE_S)
 
     def kill(self, name: Any, pid: Any) -> bool:
-        """Send a signal to one process, or to the only one; False when there is none.
+        """Send a signal to a process. Return False if there is no such process.
 
         Args:
-            name: Name of the signal; anything that is none means ``SIGTERM``.
-            pid: Id of the process, None for the only one.
+            name: The signal name. Any other value means ``SIGTERM``.
+            pid: The process ID, or None for the only running process.
 
         Raises:
             ExpressionError: There is no such signal.

@@ -1,4 +1,4 @@
-"""The function node: the author's own code, in JavaScript, TypeScript or Python."""
+"""The function node: runs user code in JavaScript, TypeScript or Python."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ Language = Literal["javascript", "typescript", "python"]
 
 
 class Library(Item):
-    """A module that the code wants under a name."""
+    """A module that is imported into a variable."""
 
     var: Text = Field(default="", title="Name")
     module: Text = Field(default="", title="Module")
@@ -111,7 +111,7 @@ class Function(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty."""
+        """Drop the empty fields of older flows, so that the defaults apply."""
         optional = ("outputs", "timeout", "noerr", "language")
         entry = {key: value for key, value in raw.items() if value is not None}
         return {key: value for key, value in entry.items() if value != "" or key not in optional}
@@ -134,11 +134,11 @@ class Function(Node):
 
     @property
     def defers_done(self) -> bool:
-        """Tell whether the code itself tells when a message is handled: JavaScript may await."""
+        """True for JavaScript, which may be asynchronous and reports completion itself."""
         return self.language != "python"
 
     def is_source(self) -> bool:
-        """Tell whether the code at the start does something, such as setting a timer that sends."""
+        """Return whether there is On Start code, which may set a timer that sends messages."""
         lines = map(str.strip, self.initialize.splitlines())
         return any(line and not line.startswith(("//", "#")) for line in lines)
 
@@ -172,20 +172,17 @@ class Function(Node):
 
     @property
     def only_reads(self) -> bool:
-        """Whether its code certainly changes no message."""
         return only_reads(self)
 
     @cached_property
     def sees_only_message(self) -> bool:
-        """Whether its code certainly does nothing but to change its message and hand it on."""
         return self.language == "javascript" and sees_only_message(self)
 
     def makes_parts(self) -> Literal["result", "stream"]:
-        """Tell whether it can only return several messages, or may send them one by one."""
+        """Return "stream" if the code may send messages one by one, otherwise "result"."""
         return "stream" if "send" in self.func or "yield" in self.func else "result"
 
     def start(self, ctx: Context) -> Receive:
-        """Load the JavaScript, or compile the Python."""
         with field(ctx, "func"):
             if self.language != "python":
                 return start_javascript(self, ctx)
@@ -206,11 +203,8 @@ class Function(Node):
         return receiver(function, ctx)
 
 
-# Where the JavaScript of a function runs: as Python, in the isolate, companion or a sandbox.
-
-
 def start_javascript(config: Function, ctx: Context) -> Receive:
-    """Load the code where it runs fastest with all that it needs, and return its handler."""
+    """Load the code into the fastest engine that supports it, and return its handler."""
     config = without_types(config, ctx.service)
     check_modules(config.libs, ctx)
     if (policy := policy_of(ctx, config.sandbox)).confined:
@@ -225,7 +219,7 @@ def start_javascript(config: Function, ctx: Context) -> Receive:
 
 
 def _starts_with_companion(config: Function, ctx: Context) -> bool:
-    """Tell whether its modules load there, or it reads at its start a context value from there."""
+    """Return whether the node's modules, or context that it reads at startup, need Node.js."""
     if runs_in_nodejs(config.libs, ctx.service, confined=False):
         return True
     keys = border_of(ctx).companion_keys if config.initialize else ()

@@ -89,7 +89,7 @@ class Python(Node):
     @field_validator("code")
     @classmethod
     def _check_code(cls, value: str, info: ValidationInfo) -> str:
-        if tolerant(info):  # a node with other code than its own would do as if all was well
+        if tolerant(info):  # falling back to the default code would hide the error
             return value
         try:
             compile_code(value)
@@ -101,7 +101,7 @@ class Python(Node):
     def _check_names(self) -> Self:
         try:
             bound = self.run_in != "loop" and bound_to_loop(self.code)
-        except ExpressionError:  # the code is wrong, which `start` says
+        except ExpressionError:  # a syntax error, which `start` reports
             return self
         if bound:
             raise ValueError(
@@ -112,7 +112,7 @@ class Python(Node):
         return self
 
     def is_source(self) -> bool:
-        """Tell whether the code may send by itself, from timers or tasks of its own."""
+        """Return whether the code may send messages from timers or background tasks."""
         return any(name in self.code for name in ("node.every(", "node.after(", "node.spawn("))
 
     def input_files(self) -> Iterable[Input]:
@@ -132,11 +132,10 @@ class Python(Node):
         return is_body(self.code) and self.run_in == "loop"
 
     def makes_parts(self) -> Literal["result", "stream"]:
-        """Tell whether it can only return several messages, or may send them one by one."""
+        """Return "stream" if the code may send messages one by one, otherwise "result"."""
         return "stream" if "send" in self.code or "yield" in self.code else "result"
 
     def start(self, ctx: Context) -> Receive:
-        """Compile the code once and load it."""
         if (policy := policy_of(ctx, self.sandbox)).confined or installation_of(ctx):
             if self.run_in == "dask" and not policy.confined:
                 raise ExpressionError(

@@ -64,11 +64,10 @@ class Range(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty."""
+        """Drop the empty property of older flows, so that the default applies."""
         return {key: value for key, value in raw.items() if value or key != "property"}
 
     def start(self, ctx: Context) -> Receive:
-        """Order the bounds and read the path."""
         get = compile_input(self.property, "msg", ctx)
         put, send = compile_target(self.property, "msg", ctx), ctx.send
         action, rounds = self.action, self.round
@@ -109,7 +108,7 @@ class Range(Node):
 
 
 def _up(number: float) -> float:
-    """Return ``Math.ceil(number)``, of what is not finite, too."""
+    """Return ``Math.ceil(number)``, also for non-finite numbers."""
     return float(math.ceil(number)) if math.isfinite(number) else number
 
 

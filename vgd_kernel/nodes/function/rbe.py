@@ -87,7 +87,7 @@ class Rbe(Node):
         },
     )
 
-    defers_done: ClassVar[bool] = True  # Node-RED: complete nodes never hear a filter
+    defers_done: ClassVar[bool] = True  # as in Node-RED, it never triggers complete nodes
     only_reads: ClassVar[bool] = True
     func: Annotated[
         Literal["rbe", "rbei", "deadband", "deadbandEq", "narrowband", "narrowbandEq"], AnyChoice
@@ -103,7 +103,7 @@ class Rbe(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave out; topics are apart unless that is switched off."""
+        """Fill in the defaults of older flows. Topics are separate unless that is turned off."""
         entry = {key: value for key, value in raw.items() if value or key == "septopics"}
         entry["septopics"] = raw.get("septopics") is not False
         return entry
@@ -116,7 +116,6 @@ class Rbe(Node):
         return self
 
     def start(self, ctx: Context) -> Receive:
-        """Choose between comparing values and comparing numbers."""
         get = compile_input(self.property, "msg", ctx)
         get_topic = compile_input(self.topi, "msg", ctx)
         previous: dict[str, Any] = ctx.state.setdefault("previous", {})
@@ -162,7 +161,7 @@ class Rbe(Node):
         return known and not equal
 
     def _band(self, previous: dict[str, Any], key: str, value: Any) -> bool | None:
-        """Tell whether a number passes, None when the value is none."""
+        """Return whether a number passes the band filter, or None if the value is not a number."""
         number = parse_float(value)
         if math.isnan(number):
             return None
@@ -179,9 +178,6 @@ class Rbe(Node):
         if sends or self.inout == "in":
             previous[key] = number
         return sends
-
-
-# What a filter node compares by: whether two objects are the same, and how wide a gap is.
 
 
 def same(left: Any, right: Any) -> bool:
@@ -214,7 +210,7 @@ def _items(value: Any) -> Mapping[Any, Any]:
 
 
 def gap_of(text: str, before: float | None) -> float:
-    """Return the width of a gap: a number, or a percentage of the value before."""
+    """Return the band width: a number, or a percentage of the previous value."""
     if not text.endswith("%"):
         return float(to_number(text))
     share = 0.0 if before is None else abs(before * parse_float(text[:-1]) / 100)

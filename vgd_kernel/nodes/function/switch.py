@@ -53,7 +53,7 @@ Compare = Callable[[Any, Any, Any], bool]
 
 
 _PLAIN = frozenset({None, "", "msg", "str", "num", "prev"})
-"""Types of values that can be wrong only in ways that a check finds."""
+"""Value types that validation checks completely, so they cannot fail at run time."""
 
 Match = Callable[[Any, Message], tuple[list[int], int]]
 """Gives the matching outputs and the number of rules that were tried."""
@@ -77,7 +77,7 @@ _UNARY: dict[str, Callable[[Any], bool]] = {
     "nnull": lambda value: value is not None and value is not UNDEFINED,
     "empty": lambda value: _empty(value) is True,
     "nempty": lambda value: _empty(value) is False,
-    "else": lambda value: False,  # the node itself knows what no rule before has matched
+    "else": lambda value: False,  # handled by the matcher
 }
 
 
@@ -113,7 +113,7 @@ class SwitchRule(Item):
         return {k: v for k, v in data.items() if v is not None} | operator
 
     def is_plain(self) -> bool:
-        """Tell whether only constants and properties of the message are in it."""
+        """Return whether the rule uses only constants and message properties."""
         return self.t != "jsonata_exp" and {self.vt, self.v2t} <= _PLAIN
 
     @checked
@@ -246,7 +246,7 @@ class Switch(Node):
 
     absent: ClassVar[Mapping[str, Any]] = {"property": "", "rules": []}
     takes_turns: ClassVar[bool] = True
-    defers_done: ClassVar[bool] = True  # Node-RED: complete nodes never hear a switch
+    defers_done: ClassVar[bool] = True  # as in Node-RED, it never triggers complete nodes
 
     property: Text = typed_field(
         "payload",
@@ -266,10 +266,10 @@ class Switch(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave out; ``checkall`` was a boolean once."""
+        """Fill in the defaults of older flows, in which ``checkall`` was a boolean."""
         entry = {key: value for key, value in raw.items() if value is not None}
         if entry.get("checkall") != "false":
-            entry["checkall"] = "true"  # Node-RED: even a false that is no text
+            entry["checkall"] = "true"  # as in Node-RED, even for the boolean false
         if entry.get("propertyType") == "":
             del entry["propertyType"]
         return entry
@@ -281,7 +281,6 @@ class Switch(Node):
 
     @cached_property
     def sees_only_message(self) -> bool:
-        """Whether no rule looks at more than the message, and nothing is held."""
         return self.starts_late()
 
     def starts_late(self) -> bool:
@@ -295,7 +294,7 @@ class Switch(Node):
         return not (self.repair or any(rule.t == "tail" for rule in self.rules))
 
     def start(self, ctx: Context) -> Receive | None:
-        """Compile the property and the rules; two shapes of handler, with and without sequences."""
+        """Compile the rules, and choose the fastest handler that supports them."""
         try:
             value_of = compile_input(self.property, self.propertyType, ctx)
         except ExpressionError as error:
@@ -338,7 +337,7 @@ class Switch(Node):
 
 
 def has_parts(msg: Message) -> bool:
-    """Tell whether a message knows its place in a sequence."""
+    """Return whether a message is part of a sequence."""
     parts = msg.get("parts")
     return isinstance(parts, Mapping) and "id" in parts and "index" in parts
 
@@ -406,7 +405,7 @@ _BINARY: dict[str, Compare] = {
 
 
 def previous_value(ctx: Context) -> Any:
-    """Return the value of the message before; null before the first."""
+    """Return the previous message's value, or null before the first message."""
     held = ctx.state.get("previous")
     return None if held is None else held[0] if held else UNDEFINED
 
@@ -443,7 +442,7 @@ def _operand(value: Any, kind: str, ctx: Context) -> Evaluate:
 
 
 def compile_tests(rules: Iterable[SwitchRule], ctx: Context) -> list[Test]:
-    """Return the tests of rules; a rule that cannot be read is told and left out."""
+    """Compile the rules. An invalid rule is reported and omitted."""
     tests = []
     for rule in rules:
         try:
@@ -514,7 +513,7 @@ def _constant_test(operator: str, constant: Any, compare: Compare, two: Evaluate
 
 
 def _between_test(one: Any, two: Any) -> Test:
-    """Return the test of a number between two constants; they may stand in either order."""
+    """Return a test for a number between two constants, which may be in either order."""
     numbers = (int, float)
     if not (type(one) in numbers and type(two) in numbers and one == one and two == two):
         return lambda v, msg: _between(v, one, two)
@@ -554,7 +553,7 @@ def _expression_test(text: str, ctx: Context) -> Test:
 
 
 def _place_test(operator: str, one: Evaluate, two: Evaluate) -> Test:
-    """Return the test of a place in a sequence; a message without ``parts`` is an error."""
+    """Return a test of the position in a sequence. A message without ``parts`` is an error."""
 
     def test(value: Any, msg: Message) -> bool:
         parts = msg.get("parts", UNDEFINED)
@@ -579,11 +578,11 @@ def _place_test(operator: str, one: Evaluate, two: Evaluate) -> Test:
     return test
 
 
-# Which rules of a switch node match a message.
+# Message handlers.
 
 
 def sender(ctx: Context) -> Route:
-    """Return what sends a message to the outputs that match."""
+    """Return a function that sends a message to the matching outputs."""
     outputs, emit = ctx.outputs, ctx.emit
 
     def send(msg: Message, hits: list[int], tried: int) -> None:
@@ -598,7 +597,7 @@ def sender(ctx: Context) -> Route:
 def matcher(
     ctx: Context, rules: Sequence[SwitchRule], tests: Sequence[Test], *, first_only: bool
 ) -> Match:
-    """Return what matches a value against the rules.
+    """Return a function that matches a value against the rules.
 
     Args:
         ctx: The node; keeps the previous value when a rule asks for it.
@@ -631,12 +630,12 @@ def matcher(
 
 
 def stands_alone(rules: Sequence[SwitchRule]) -> bool:
-    """Tell whether there is one rule, and it needs no message before."""
+    """Return whether there is a single rule that does not use the previous value."""
     return len(rules) == 1 and rules[0].t != "else" and "prev" not in (rules[0].vt, rules[0].v2t)
 
 
 def stops_early(rules: Sequence[SwitchRule]) -> bool:
-    """Tell whether rules of which the first match counts need no message before."""
+    """Return whether there are rules and none of them uses the previous value."""
     return bool(rules) and not any("prev" in (rule.vt, rule.v2t) for rule in rules)
 
 
@@ -675,9 +674,9 @@ def _always(value: Any, msg: Message) -> bool:
 
 
 def single(value_of: Evaluate, test: Test, ctx: Context) -> Receive:
-    """Return the handler of a switch with a single rule: the hot case."""
+    """Return the handler for a switch with a single rule: the fast path."""
 
-    # what it needs are defaults, not cells: a flow that rests has less to bring back from memory
+    # Default arguments, not closure cells: fewer objects to load when the CPU cache is cold.
     def receive(
         msg: Message,
         value_of: Evaluate = value_of,
@@ -700,11 +699,8 @@ def single(value_of: Evaluate, test: Test, ctx: Context) -> Receive:
     return receive
 
 
-# Sequences at a switch node: waiting for their length, and numbering each output anew.
-
-
 class Sequences:
-    """Holds the messages of unfinished sequences of one switch node."""
+    """Buffers incomplete sequences until their length is known, and renumbers each output."""
 
     def __init__(
         self,
@@ -714,13 +710,13 @@ class Sequences:
         *,
         repair: bool,
     ) -> None:
-        """Start with no sequence.
+        """Restore the messages that were held before a restart.
 
         Args:
-            ctx: The node.
+            ctx: The node's context.
             handle: Applies the rules to a message and routes it.
             send: Routes a message without renumbering.
-            repair: Number the messages of each output anew.
+            repair: Renumber the messages of each output.
         """
         self._ctx = ctx
         self._handle = handle
@@ -741,15 +737,15 @@ class Sequences:
             yield from ({"id": id, "msg": msg, **count} for msg in group)
 
     def __call__(self, msg: Message) -> None:
-        """Take a message, and handle a whole sequence at once."""
+        """Take a message, and handle a completed sequence without yielding."""
         for _ in self.steps(msg) or ():
             pass
 
     def steps(self, msg: Message) -> Iterator[None] | None:
-        """Take a message; one of a sequence waits until its count is there.
+        """Take a message. One that is part of a sequence waits until the sequence is complete.
 
         Returns:
-            The turns in which a whole sequence goes on, a message each.
+            For a completed sequence, an iterator that routes one message per step.
         """
         if not has_parts(msg):
             self._handle(msg, self._send)
@@ -776,7 +772,7 @@ class Sequences:
             self._handle(held, self._renumber if self._repair else self._send)
 
     def _give_up_when_full(self, msg: Message) -> None:
-        """Forget all sequences when too many messages wait; one that is complete still goes."""
+        """Drop all sequences if too many messages are waiting. A complete one is still sent."""
         if not self._limits.kept_messages:
             return
         waiting = sum(map(len, self._waiting.values()))

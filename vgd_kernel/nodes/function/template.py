@@ -1,4 +1,4 @@
-"""The template node: fills a text with values of the message."""
+"""The template node: renders a Mustache template with values from the message."""
 
 from __future__ import annotations
 
@@ -116,7 +116,7 @@ class Template(Node):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Fill what older entries leave empty."""
+        """Drop the empty fields of older flows, so that the defaults apply."""
         optional = ("field", "fieldType", "syntax", "output")
         return {key: value for key, value in raw.items() if value or key not in optional}
 
@@ -132,16 +132,13 @@ class Template(Node):
 
     @property
     def sees_only_message(self) -> bool:
-        """Whether the text is made of the message, and put into it."""
         contexts = "flow" in self.template or "global" in self.template
         return self.fieldType == "msg" and bool(self.template) and not contexts
 
     def starts_late(self) -> bool:
-        """Tell that the template is only compiled."""
         return True
 
     def start(self, ctx: Context) -> Receive:
-        """Compile the template and where its text goes."""
         read, put, send = self._reader(ctx), self._putter(ctx), ctx.send
         own = self.template != ""
         json, plain = self.output == "json", self.syntax != "mustache"
@@ -175,30 +172,27 @@ class Template(Node):
         return receive
 
     def _reader(self, ctx: Context) -> Callable[[Any], Any]:
-        """Return what makes the value of the text."""
+        """Return the parser for the rendered text."""
         parse = {"json": parse_json, "yaml": yaml_reader(ctx)}.get(self.output)
         return plain_errors(parse) if parse else lambda text: text
 
     def _putter(self, ctx: Context) -> Put:
-        """Return what puts the text and tells whether the message goes on."""
+        """Return a setter that returns whether to send the message."""
         put = compile_target(self.field, self.fieldType, ctx)
         if self.fieldType == "msg":
             put = plain_errors(put)
-        goes_on = self.fieldType in ("msg", "flow", "global")  # else, as in Node-RED, it ends here
+        goes_on = self.fieldType in ("msg", "flow", "global")  # Node-RED drops it otherwise
         return lambda msg, value: (put(msg, value) or True) if goes_on else False
 
 
-# The text of a template node: rendered, read as JSON or YAML.
-
-
 def renderer(template: Any, ctx: Context, *, json: bool, plain: bool) -> Render:
-    """Return what gives the text of a template; one that is wrong raises for every message.
+    """Return a function that renders a template. An invalid template raises for every message.
 
     Args:
-        template: Normally a text; a message may bring anything.
-        ctx: The node.
-        json: The text will be read as JSON.
-        plain: The template is the text.
+        template: Normally a string, but ``msg.template`` can be any value.
+        ctx: The node's context.
+        json: The result will be parsed as JSON.
+        plain: Return the template without rendering it.
     """
     if plain:
         return lambda msg: template
@@ -218,7 +212,7 @@ def renderer(template: Any, ctx: Context, *, json: bool, plain: bool) -> Render:
 
 
 def plain_errors(call: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a call whose errors come without the name of their class, as in Node-RED."""
+    """Wrap a function so that its errors omit the class name, as in Node-RED."""
 
     def plain(*arguments: Any) -> Any:
         try:
@@ -230,7 +224,7 @@ def plain_errors(call: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _look_up(ctx: Context) -> LookUp:
-    """Return what finds ``env.NAME``, ``flow.path`` and ``global[store].path``."""
+    """Return a resolver for ``env.NAME``, ``flow.path`` and ``global[store].path``."""
 
     def look_up(name: str) -> Any:
         if name.startswith("env.") and len(name) > 4:

@@ -1,10 +1,10 @@
-"""Results of code that ran before its turn, for functions whose messages do not stand in a row.
+"""Runs a pure function speculatively on its queued messages, to batch calls into the isolate.
 
-A call into the isolate costs as much as ten messages in it. Where the queue holds messages for
-several nodes in turn, a function runs on its next ones as well, and what comes of each is carried
-out when its turn comes. That is so only for code that nothing tells when it runs: it sees
-values of its message and maybe the clock, keeps nothing, and asks nobody. What it saw is compared
-at its turn, the clock by its milliseconds; when that differs, the code runs again.
+One call into the isolate costs as much as handling ten messages there. When messages for several
+nodes are interleaved in the queue, a function also runs on its later messages, and each result is
+applied when its message's turn comes. This works only for code that cannot observe when it runs: it
+reads its message and perhaps the clock, has no state, and never calls the host. If the inputs or
+the current millisecond differ at the message's turn, the code runs again.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ if TYPE_CHECKING:
 
 
 MOST = 256
-"""Messages ahead: so many share the price of a call."""
+"""Maximum number of messages in one speculative call."""
 
 MOST_WITH_CLOCK = 32
-"""The same where the clock is seen: more would seldom have their turn within a millisecond."""
+"""The limit for code that reads the clock: few larger batches finish within a millisecond."""
 
 FEWEST = 4
-"""Messages that are worth the trouble."""
+"""Smallest batch that is worth running speculatively."""
 
 _SEES_MORE = re.compile(
     r"\b(?:context|flow|global|env|RED|console|set\w+|on|linkcall|performance)\b"
@@ -49,19 +49,19 @@ _ACTS = re.compile(
     r"\bnode\b|\breturn\b(?!\s*(?:msg|null)?[ \t]*(?:[;}\n]|\Z))"
     r"(?!\s*\[(?:msg|null|[\s,])*\]\s*(?:[;}]|\Z))"
 )
-"""Code that tells somebody something, or may return several messages for one output."""
+"""Matches code that has side effects, or may return several messages for one output."""
 
 _text = msgspec.json.Encoder().encode
 _pieces = msgspec.json.Decoder(list[msgspec.Raw]).decode
 
 
 def ahead_of(config: Function, source: str, use: MessageUse | None) -> Ahead | None:
-    """Return what keeps the results of code; None when something may tell when it runs.
+    """Return a lookahead for the code, or None if the code could observe when it runs.
 
     Args:
         config: The node.
         source: All of its code, without comments.
-        use: What it does with messages, None when that is not certain.
+        use: How it uses messages, or None if that is unknown.
     """
     if use is None or use.request or config.libs:
         return None
@@ -73,7 +73,7 @@ def ahead_of(config: Function, source: str, use: MessageUse | None) -> Ahead | N
 
 
 def sees_only_message(config: Function) -> bool:
-    """Tell whether code does nothing but to change its message and to hand it on, at once."""
+    """Return whether the code only modifies its message and forwards it synchronously."""
     source = without_comments(config.func)
     if _ACTS.search(source) or may_wait(config, in_nodejs=False):
         return False
@@ -81,14 +81,14 @@ def sees_only_message(config: Function) -> bool:
 
 
 class Ahead:
-    """What came of the next messages of one function.
+    """Precomputed effects of one function's upcoming messages.
 
     Attributes:
-        most: How many messages it is worth to look for.
+        limit: Maximum number of messages to look ahead.
     """
 
     def __init__(self, names: frozenset[str], *, sees_clock: bool) -> None:
-        """Start with nothing; ``names`` are the properties that the code may see."""
+        """``names`` are the message properties that the code may read."""
         self._names = names
         self._sees_clock = sees_clock
         self.most = MOST_WITH_CLOCK if sees_clock else MOST
@@ -97,7 +97,7 @@ class Ahead:
         self._ms = 0
 
     def take(self, msg: Message) -> tuple[int, bytes] | None:
-        """Return the number of a message and what came of it, None when that is not known."""
+        """Return a message's number and effects, or None if they are missing or stale."""
         if not self._known:
             return None
         expected, seen, number, effects = self._known.popleft()
@@ -109,8 +109,8 @@ class Ahead:
         return None
 
     def text_of(self, msgs: Sequence[Message]) -> bytes | None:
-        """Return what the code sees of messages; None when that is more than JSON tells."""
-        if not are_trees((self._part(msgs[0]),)):  # as the others are, usually
+        """Return the properties that the code reads as JSON, or None if that would be lossy."""
+        if not are_trees((self._part(msgs[0]),)):  # a cheap early exit: the rest are usually alike
             return None
         parts = list(map(self._part, msgs))
         if not are_trees(parts) or are_held_twice(parts, msgs):
@@ -122,7 +122,7 @@ class Ahead:
         return None
 
     def run(self, msgs: Sequence[Message], first: int, enter: Callable[[], bytes]) -> None:
-        """Keep what comes of the messages that `text_of` read; ``first`` is the first number."""
+        """Run the messages that `text_of` encoded, numbered from ``first``; cache the effects."""
         began_ms = _now_ms()
         found = _pieces(enter())
         self._ms = _now_ms()

@@ -1,11 +1,11 @@
-"""Values on their way into a JavaScript isolate and back, as JSON text.
+"""Serializes values as JSON between Python and a JavaScript engine.
 
-What JSON lacks is ``{"$vgd": kind, ...}``: ``b`` bytes (base64), ``d`` date (ms), ``n`` number that
-is not finite (text), ``h`` an object that stays here (number), ``o`` the first and ``r`` every
-further place of an object that stands at several places, ``u`` a property that is undefined,
-``e`` an Error, ``i`` a BigInt, ``l`` and ``k`` other values of `model.js.kinds`, ``q`` a request,
-of which the host has the object, ``m`` what changed of a message of which only a part had crossed,
-``p`` the same of its request, ``x`` a function of another engine.
+Values that JSON cannot express are ``{"$vgd": kind, ...}``: ``b`` bytes (base64), ``d`` date (ms),
+``n`` non-finite number (string), ``h`` handle of an object that stays in Python, ``o`` the first
+and ``r`` each later occurrence of a shared object, ``u`` undefined, ``e`` an Error, ``i`` a BigInt,
+``l`` and ``k`` other values of `model.js.kinds`, ``q`` an HTTP request that the host owns, ``m``
+the changes to a partially sent message, ``p`` the changes to its request, ``x`` a function of
+another engine.
 """
 
 from __future__ import annotations
@@ -51,25 +51,26 @@ _TREES = LEAVES | {dict, list}
 
 
 class _RequestPart(dict[str, Any]):
-    """Some properties of a request, which come back changed."""
+    """The changed properties of a partially sent request."""
 
 
 class Border:
-    """Packs and unpacks values; keeps the objects that cannot cross.
+    """Packs and unpacks values for one engine, and holds the objects that cannot be serialized.
 
-    Open requests are known to all borders: a message may come in at one node and leave at another.
+    All bridges share the open requests, because one node may receive a request and another answer
+    it.
 
     Attributes:
-        wholes: The messages of which only a part crossed, by their numbers.
+        originals: The complete versions of partially sent messages, by number.
         replicas: The context values that the engine has.
-        is_busy: Whether messages wait in the isolate.
-        lent: What stands here for the engine's functions, classes and symbols.
-        let_go: Numbers of those that nobody here holds any more.
-        lossy: Keys of context values that are more in an engine than here, such as a Map.
-        companion: Of an isolate: the border of its run's companion, while there is one.
-        companion_keys: Of an isolate: scope and key of context values that live in the companion.
-        met_companion: Something that the companion has lent was packed.
-        isolate: Of a companion: the border of its run's isolate.
+        is_busy: Whether messages are waiting in the isolate.
+        lent: Proxies for the engine's functions, classes and symbols.
+        released: Numbers of the proxies that Python no longer references.
+        lossy: Keys of context values that Python cannot represent exactly, such as a Map.
+        sidecar: For an isolate, the bridge of the run's Node.js sidecar, if there is one.
+        sidecar_keys: For an isolate, scope and key of the context values that live in the sidecar.
+        met_sidecar: Whether a proxy from the sidecar has been packed.
+        isolate: For a sidecar, the bridge of the run's isolate.
     """
 
     _responses: ClassVar[WeakValueDictionary[int, HttpResponse]] = WeakValueDictionary()
@@ -78,7 +79,6 @@ class Border:
     _counter: ClassVar[Iterator[int]] = itertools.count(-1, -1)
 
     def __init__(self) -> None:
-        """Start with no object kept or lent."""
         self.lent: WeakSet[Lent] = WeakSet()
         self.let_go: list[int] = []
         self.lossy: set[str] = set()
@@ -93,12 +93,12 @@ class Border:
         self._next = 0
 
     def numbers(self, count: int) -> int:
-        """Return the first of some new numbers for messages."""
+        """Reserve ``count`` message numbers and return the first."""
         first, self._next = self._next, self._next + count
         return first
 
     def send_merged(self, triples: list[Any], send: Callable[[Message], None]) -> None:
-        """Send messages of which parts came back: number, what changed, what is gone, and so on."""
+        """Merge and send partial messages, given as a flat list of (number, changed, deleted)."""
         wholes, each = self.wholes, iter(triples)
         for number, changed, gone in zip(each, each, each, strict=True):
             whole = wholes[number]
@@ -109,7 +109,7 @@ class Border:
             send(whole)
 
     def pack(self, given: dict[str, Any], msgs: Sequence[Any] = ()) -> bytes:
-        """Return what is to cross as text: messages under ``msgs``, and what is given besides."""
+        """Return a request as JSON, with the messages under ``msgs``."""
         if are_trees(msgs) and (_few(given) or _simple(given, {})):
             with suppress(OverflowError, UnicodeEncodeError, TypeError, ValueError):
                 beside, text = msgspec.json.encode(given), msgspec.json.encode(msgs)
@@ -123,19 +123,18 @@ class Border:
         return _json(packed)
 
     def pack_value(self, value: Any) -> bytes:
-        """Return one value as text."""
         counts: dict[int, int] = {}
         return _json(value if _simple(value, counts) else self._packed(value, counts, {}))
 
     def pack_parts(
         self, use: MessageUse, msgs: Sequence[Message], wholes: Mapping[int, Message]
     ) -> bytes | None:
-        """Return what is used of messages as text; None when messages must cross as a whole.
+        """Return the used properties of messages as JSON, or None if they must be sent in full.
 
         Args:
-            use: What their readers do with them.
+            use: How the code uses the messages.
             msgs: The messages.
-            wholes: The same by their numbers, under which what changed in them comes back.
+            wholes: The same messages by number, which identifies their changes later.
         """
         names, narrow = use.names, False
         parts = [{key: value for key, value in msg.items() if key in names} for msg in msgs]
@@ -220,7 +219,7 @@ class Border:
         return {"$vgd": "o", "i": ids[id(value)], "v": packed} if shared else packed
 
     def _keep(self, value: Any) -> int:
-        """Return the number of an object; open requests are forgotten once they are answered."""
+        """Return a handle for an object. HTTP responses are held only until they are sent."""
         if not isinstance(value, HttpResponse):
             self._kept[id(value)] = value
             return id(value)
@@ -231,7 +230,7 @@ class Border:
         return number
 
     def _request(self, number: int, items: dict[str, Any]) -> HttpRequest:
-        """Return the request of a number, with what code changed in it."""
+        """Return the request with this handle, updated with the code's changes."""
         request = self._requests.get(number)
         if request is None:
             return HttpRequest(items)
@@ -241,10 +240,9 @@ class Border:
         return request
 
     def unpack(self, text: bytes) -> Any:
-        """Return the value of a text."""
         try:
             value = msgspec.json.decode(text)
-        except msgspec.DecodeError:  # a surrogate that stands alone
+        except msgspec.DecodeError:  # a lone surrogate
             value = json.loads(text)
         return self._revived(value, {}) if _MARK_BYTES in text else value
 
@@ -293,13 +291,13 @@ class Border:
         return value
 
     def borrow(self, kind: type[Lent], number: int, text: str = "") -> Lent:
-        """Return what stands for something that stays in the engine."""
+        """Return a proxy for an object that stays in the engine."""
         lent = kind(number, self.let_go.append, text)
         self.lent.add(lent)
         return lent
 
     def keeps_alive(self, scope: Scope, key: str) -> None:
-        """Take note that a context value is more in the engine than here."""
+        """Record that only the engine has the exact version of a context value."""
         if self.isolate is None:
             self.lossy.add(key)
         elif scope != "node":
@@ -319,7 +317,7 @@ def _payload_source(part: Message, msg: Message) -> dict[str, Any]:
 
 
 def flat_part(use: MessageUse, msg: Message) -> bytes | None:
-    """Return what is used of a message as text; None unless that is only JSON's scalars."""
+    """Return the used properties of a message as JSON, or None unless all are JSON scalars."""
     part = {}
     for key in use.names:
         if key in msg:
@@ -334,7 +332,7 @@ def flat_part(use: MessageUse, msg: Message) -> bytes | None:
 
 
 def merged(whole: Message, changed: dict[str, Any], gone: Sequence[str] | Literal[0]) -> Message:
-    """Return a message with what changed in the part of it that had crossed."""
+    """Apply the engine's changes to a partially sent message, and return the message."""
     if type(changed.get("req")) is _RequestPart:
         request = whole["req"]
         for key, value in changed.pop("req").items():
@@ -352,12 +350,12 @@ def merged(whole: Message, changed: dict[str, Any], gone: Sequence[str] | Litera
 
 
 def _few(given: dict[str, Any]) -> bool:
-    """Tell whether nothing that is given needs a look: the usual call."""
+    """Return whether all values are strings, integers or booleans, which is the usual case."""
     return _PLAIN.issuperset(map(type, given.values()))
 
 
 def _no_float(value: Any) -> bool:
-    """Tell whether no number of a value is a float, which may be one that JSON lacks."""
+    """Return whether a value contains no floats, and therefore no NaN or infinity."""
     if isinstance(value, (list, tuple)):
         return all(map(_no_float, value))
     if isinstance(value, dict):
@@ -366,15 +364,14 @@ def _no_float(value: Any) -> bool:
 
 
 def _json(packed: Any) -> bytes:
-    """Return the text of a value that has only types of JSON."""
     try:
         return msgspec.json.encode(packed)
-    except (OverflowError, UnicodeEncodeError, TypeError):  # long numbers, halves of characters
+    except (OverflowError, UnicodeEncodeError, TypeError):  # big integers, lone surrogates
         return json.dumps(packed).encode()
 
 
 def _simple(value: Any, counts: dict[int, int]) -> bool:
-    """Tell whether JSON holds a value as it is; count how often each container stands in it."""
+    """Return whether a value is plain JSON, and count the occurrences of each container."""
     kind = type(value)
     if kind is str or kind is int or kind is bool or value is None:
         return True
@@ -399,28 +396,28 @@ _BORDERS: WeakValueDictionary[str, Border] = WeakValueDictionary()
 
 
 def border_of(ctx: Context) -> Border:
-    """Return what the functions of a run, which share an isolate, share besides."""
+    """Return the bridge to the isolate that all functions of a run share."""
     run_id = platform(ctx).run_id
     return _BORDERS.get(run_id) or _BORDERS.setdefault(run_id, Border())
 
 
-# Objects that are more than their properties on their way into an isolate and back.
+# Maps, Sets, class instances and other special objects.
 #
-# Their form is ``{"$vgd": "k", "k": kind, "h": held, "v": properties}``, with ``n``, the number of
-# a shared one, and for instances the class's name ``c``, its number ``i``, and ``w`` where the
-# number is that of the object itself.
+# The format is ``{"$vgd": "k", "k": kind, "h": contents, "v": properties}``. ``n`` numbers a shared
+# object. Instances also have the class name ``c``, its handle ``i``, and ``w`` if the handle refers
+# to the instance itself.
 
 
 def packed_object(
     value: ObjectValue, shared: int | None, pack: Cross, lent: Container[Lent]
 ) -> dict[str, Any]:
-    """Return an object as it crosses.
+    """Return the serialized form of a special object.
 
     Args:
         value: The object.
-        shared: Its number when it stands at several places.
-        pack: Packs what is in it.
-        lent: What this engine has lent; the class of another one stays behind.
+        shared: Its number, if it occurs more than once.
+        pack: Packs its contents.
+        lent: This engine's proxies. A class from another engine is omitted.
     """
     out: dict[str, Any] = {"$vgd": "k", "k": value.kind}
     if shared is not None:
@@ -439,13 +436,13 @@ def packed_object(
 def revived_object(
     given: dict[str, Any], known: dict[int, Any], revive: Cross, borrow: Callable[[int], Lent]
 ) -> ObjectValue:
-    """Return the object of a form.
+    """Rebuild a special object from its serialized form.
 
     Args:
-        given: The form.
-        known: Objects that stand at several places, by their numbers.
-        revive: Gives the value of what is in it.
-        borrow: Gives what stands for the number of something that stays in the engine.
+        given: The serialized form.
+        known: Shared objects, by number.
+        revive: Rebuilds its contents.
+        borrow: Returns the proxy for a handle.
     """
     lent = borrow(given["i"]) if "i" in given else None
     whole = bool(given.get("w"))
@@ -461,15 +458,15 @@ def revived_object(
     return made
 
 
-# Whether messages are trees: JSON copies an object that stands at two places.
+# Aliasing checks: JSON would duplicate an object that is referenced twice.
 
 
 def are_held_twice(
     parts: Sequence[Any], wholes: Sequence[Mapping[str, Any]], *, narrow: bool = False
 ) -> bool:
-    """Tell whether something in parts of messages is also held by their other properties.
+    """Return whether the sent and unsent properties of messages share a container.
 
-    What is in a narrowed request may be: it comes back into the same objects.
+    A narrowed request is exempt, because its changes are merged into the original objects.
     """
     inside: set[int] = set()
     for part in parts:
@@ -498,9 +495,9 @@ def _note(value: Any, seen: set[int]) -> None:
 
 
 def are_trees(msgs: Sequence[Any]) -> bool:
-    """Tell whether messages are trees of what JSON has, level by level, all of them at once.
+    """Return whether messages contain only JSON types and no shared containers.
 
-    C code does the work for a batch: 20 ns a value, against 100 ns of a walk.
+    Checking the batch level by level keeps the work in C: 20 ns per value instead of 100 ns.
     """
     level: list[Any] = list(msgs)
     known = 0
@@ -508,7 +505,7 @@ def are_trees(msgs: Sequence[Any]) -> bool:
     while level:
         known += len(level)
         seen.update(map(id, level))
-        if len(seen) != known:  # one container at two places
+        if len(seen) != known:  # a shared container
             return False
         values = list(
             itertools.chain.from_iterable(

@@ -1,4 +1,4 @@
-"""The text of a JavaScript function node as its isolate gets it."""
+"""Validates a function node's JavaScript or TypeScript, and builds the script that defines it."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ _PARAMETERS = (
     "clearTimeout, clearInterval, URL, URLSearchParams, promisify, Date, __libs"
 )
 _REACHING = frozenset({"child_process", "fs", "fs/promises"})
-"""Modules that reach files, which the setting ``code_files`` forbids."""
+"""Modules with file access, which the ``code_files`` setting can disable."""
 
 _IN_ISOLATE = frozenset({"buffer", "perf_hooks", "timers", "timers/promises", "util"})
-"""Modules that hold no more than what every function has as globals, and a clock."""
+"""Modules that every isolate has: they contain only the standard globals and a clock."""
 
 _MODULE = re.compile(r"(node:|@[\w.~-]+/)?[\w~-][\w.~-]*(/.+)?")
 
@@ -37,7 +37,7 @@ CODES = ("func", "initialize", "finalize")
 _PARSED = "the code was parsed"
 
 LOAD_S = 60.0
-"""Longest time in which packages of npm are loaded; large ones read a thousand files."""
+"""Time limit for loading npm packages. Large ones read a thousand files."""
 
 
 def modules_to_load(libs: Sequence[Library]) -> list[str]:
@@ -71,7 +71,7 @@ def runs_in_nodejs(libs: Sequence[Library], service: FindService, *, confined: b
 
 
 def unloadable(libs: Sequence[Library]) -> str:
-    """Return what is wrong with the first module that no function can have; else nothing."""
+    """Return an error message for the first invalid module entry, or an empty string."""
     for library in libs:
         if not _MODULE.fullmatch(library.module) or not library.var.isidentifier():
             return (
@@ -82,7 +82,7 @@ def unloadable(libs: Sequence[Library]) -> str:
 
 
 class JavaScriptError(FlowError):
-    """What author's JavaScript threw.
+    """An error thrown by the user's JavaScript.
 
     Attributes:
         code: The ``code`` of a JavaScript error, None when it had none.
@@ -90,7 +90,6 @@ class JavaScriptError(FlowError):
     """
 
     def __init__(self, told: Mapping[str, Any]) -> None:
-        """Keep what the isolate told: ``message``, maybe ``code`` and ``cause``."""
         super().__init__(told["message"])
         self.code = told.get("code")
         if "cause" in told:
@@ -102,7 +101,7 @@ _GLOBALS = re.compile(
     r"|\b(?:Object|Function|Array|String|Number|Boolean|Symbol|Math|JSON|Promise|RegExp|Error|Map|Set)"
     r"\s*(?:\.\s*\w+|\[[^\]]*\])\s*=(?![=>])|\bassign\s*\(\s*[A-Z]"
 )
-"""Where code may change its globals or look at them, it gets some of its own: 0.3 ms, 115 KB."""
+"""Matches code that may change or inspect its globals, and so gets a realm: 0.3 ms, 115 KB."""
 
 
 def changes_globals(source: str) -> bool:
@@ -111,7 +110,7 @@ def changes_globals(source: str) -> bool:
 
 
 _TAKEN = frozenset(_PARAMETERS.split(", ")) | {"node", "__node__"}
-"""Names that a module may not have."""
+"""Names that cannot be used as module variables."""
 
 _STANDARD = """
     AggregateError Array ArrayBuffer Atomics BigInt Boolean DataView Error EvalError Infinity Intl
@@ -139,7 +138,7 @@ def check(source: str, isolate: JavaScript) -> None:
 
 
 def findings(config: Function, service: FindService) -> Iterator[tuple[str, Exception]]:
-    """Yield the fields that keep a function from starting, each with its error."""
+    """Yield (field, error) for each problem that prevents a function from starting."""
     yield from faults(config, service(JavaScriptFactory))
     try:
         runs_in_nodejs(config.libs, service, confined=bool(config.sandbox))
@@ -148,10 +147,10 @@ def findings(config: Function, service: FindService) -> Iterator[tuple[str, Exce
 
 
 def faults(config: Function, engine: JavaScriptFactory) -> Iterator[tuple[str, Exception]]:
-    """Yield the names of the codes that do not parse, each with its error."""
+    """Yield (field, error) for each code field that does not parse."""
     try:
         isolate = engine.isolate("examine")
-    except PlatformError:  # nodes that need JavaScript say so when they start
+    except PlatformError:  # reported when the node starts
         return
     try:
         for name in CODES:
@@ -164,11 +163,11 @@ def faults(config: Function, engine: JavaScriptFactory) -> Iterator[tuple[str, E
 
 
 def check_modules(libs: Sequence[Library], ctx: Context) -> None:
-    """Refuse modules whose names are taken, and those that reach files where that is forbidden.
+    """Reject reserved variable names and modules that the settings do not allow.
 
     Raises:
-        FlowError: A name is taken; each was logged, as in Node-RED.
-        ExpressionError: One is no module, or reaches files where ``code_files`` is off.
+        FlowError: A name is taken. Each such name is logged, as in Node-RED.
+        ExpressionError: A module is invalid, or accesses files while ``code_files`` is off.
     """
     taken, wrong = set(_TAKEN), False
     for library in libs:
@@ -194,7 +193,7 @@ def check_modules(libs: Sequence[Library], ctx: Context) -> None:
 _LINE_END = re.compile("\r\n|[\n\r\u2028\u2029]")
 _WAITS = re.compile(r"\bawait\b|\basync\b|\bPromise\b|\.then\s*\(|promisify|evaluate(JSONata|Node)")
 _RETURNS_MORE = re.compile(r"\breturn\b(?!\s*(?:[{\[]|(?:msg|null)?\s*(?:[;}]|\Z)))")
-"""Where what a module has made may be returned, which may be a promise."""
+"""Matches a return value that may come from a module, and so may be a promise."""
 
 
 _NEVER_CALL_BACK = frozenset({"os", "path", "querystring", "string_decoder", "url"})
@@ -216,10 +215,10 @@ def definition(key: str, spec: Mapping[str, Any], config: Function, *, waits: bo
     """Return the script that defines a node in its isolate.
 
     Args:
-        key: Of the node there.
-        spec: What the prelude has to know of it.
-        config: Its code.
-        waits: Whether the code may wait for something.
+        key: The node's key in the isolate.
+        spec: The node's settings for the prelude.
+        config: The node, with its code.
+        waits: Whether the code may be asynchronous.
     """
     source = without_comments("\n".join((config.func, config.initialize, config.finalize)))
     libraries = "".join(

@@ -1,11 +1,11 @@
-"""A function node that names modules: the same prelude and effects, in a process of Node.js.
+"""Runs function nodes that import modules in a Node.js sidecar, with the isolate's protocol.
 
-The functions of a run share one process. When it ends, each message that was in it is an error of
-its node, and the functions start again in a new one; their contexts are the run's, and stay.
+The functions of a run share one process. If it exits, each message in it fails at its node and the
+functions restart in a new process. Their contexts belong to the run and survive.
 
-Functions in the isolate and here may hand each other more than data. What the isolate holds comes
-over exactly, its functions as calls. What lives here (a client, a package, an object of its class)
-cannot leave, so a function of the isolate that meets it goes on here, as a *twin*.
+Functions in the isolate and in the sidecar can exchange more than data. The isolate's values are
+copied exactly, and its functions become remote calls. Objects in the sidecar (a client, a package,
+an instance) cannot leave, so an isolate function that needs one moves here as a *twin*.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from vgd_kernel.nodes.function.function import Function
 
 MOST_AT_ONCE = 256
-"""Messages in one call: its 60 us are little then, and all of them fail if the process ends."""
+"""Messages per call: enough to amortize its 60 us. All of them fail if the process exits."""
 
 
 def code_limits(ctx: Context, code: str = "") -> FlowLimits:
@@ -52,13 +52,13 @@ def code_limits(ctx: Context, code: str = "") -> FlowLimits:
 
 
 class Shared:
-    """The companion of a run, and the functions in it.
+    """A run's Node.js sidecar and the functions that share it.
 
     Attributes:
-        engine: The companion; set by whoever makes this, since it needs this as its listener.
-        caller: The function whose call is under way.
-        senders: Those whose messages may still wait in the process.
-        watcher: The function that keeps the run busy until the process rests.
+        engine: The sidecar. It is set after construction, because it needs this as its listener.
+        caller: The function whose call is in progress.
+        senders: The functions whose messages may still be waiting in the process.
+        watcher: The function that keeps the run busy until the process is idle.
     """
 
     border_type = Border
@@ -91,7 +91,7 @@ class Shared:
         self.caller = None
 
     def in_isolate(self, **request: Any) -> Any:
-        """Return what the run's isolate gives for a request; None when it has no function."""
+        """Send a request to the run's isolate. Return None if it has no functions."""
         border = self.isolate_border
         host = next((each for each in RUNNING.values() if each._border is border), None)
         if host is None:
@@ -103,7 +103,7 @@ class Shared:
 
 
 class CompanionFunction(JavaScriptFunction):
-    """One function node in the companion of its run."""
+    """A function node that runs in the Node.js sidecar."""
 
     _most_at_once = MOST_AT_ONCE
     _asks_for_contexts = True
@@ -149,7 +149,7 @@ class CompanionFunction(JavaScriptFunction):
         return {**super()._answers(), "changes": changes, "contexts": _contexts, "call": call}
 
     def context_updates(self) -> str:
-        """Return what the process lacks of the context values that the code may read."""
+        """Return the pending updates to the context values that the code may read."""
         if self._contexts is not None:
             self._contexts.refresh(self._key)
         replicas = self._border.replicas
@@ -157,13 +157,13 @@ class CompanionFunction(JavaScriptFunction):
         return updates
 
     def take(self, msgs: list[Message]) -> None:
-        """Handle messages that have had their turn already."""
+        """Handle messages that the run has already delivered to the isolate's function."""
         self._queue += msgs
         self._flush()
 
     def _call(self, run: list[JavaScriptFunction], text: bytes, *, settle: bool = False) -> None:
         shared = self._shared
-        if not self._is_defined:  # an answer or a reminder for a process that is gone
+        if not self._is_defined:  # a response or timer for a process that has exited
             return
         shared.caller = self
         try:  # noqa: SIM105 - `suppress` costs a microsecond
@@ -182,14 +182,14 @@ class CompanionFunction(JavaScriptFunction):
             self._ctx.spawn(self._watch())
 
     async def _watch(self) -> None:
-        """Keep the run from being idle while callbacks are to come."""
+        """Keep the run busy while callbacks are pending."""
         try:
             await self._shared.engine.rest()
         finally:
             self._shared.watcher = None
 
     def restart(self, reason: str, pause_s: float) -> None:
-        """Report the messages that were in a process that is gone, and start again."""
+        """Fail the messages that were in the exited process, and restart."""
         ctx, was_defined, self._is_defined = self._ctx, self._is_defined, False
         self._border, self._contexts = self._shared.border, None
         if not was_defined:
@@ -208,7 +208,7 @@ class CompanionFunction(JavaScriptFunction):
             self._settle(key)
         self._tell_again()
         self._known = None
-        if is_start_fatal:  # it would end the next process too
+        if is_start_fatal:  # it would crash the next process too
             self._last_error = f"Node.js {reason}"
             self._started(False)
             ctx.error(self._loss(f"{reason} in the On Start code", ""))
@@ -265,9 +265,9 @@ def _contexts(key: str) -> str:
 
 
 def twin_of(function: JavaScriptFunction) -> CompanionFunction:
-    """Return what handles the messages of a function of the isolate in the companion.
+    """Return a sidecar function that takes over the messages of an isolate function.
 
-    The code for the start has run, and runs again only where it leaves variables for the body.
+    The On Start code has already run. It runs again only if it sets variables for the body.
     """
     config = function._config
     variables = undeclared_names(without_comments(config.initialize))
@@ -280,4 +280,4 @@ def twin_of(function: JavaScriptFunction) -> CompanionFunction:
 TwinOf = Callable[[JavaScriptFunction], CompanionFunction]
 
 _SHARED: dict[str, Shared] = {}
-"""By the id of the run."""
+"""Sidecars by run ID."""

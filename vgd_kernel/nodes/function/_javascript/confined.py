@@ -1,8 +1,8 @@
-"""A function node under a confining policy: alone in a process, one message at a time.
+"""Runs a sandboxed JavaScript function node in its own process, one message at a time.
 
-The process holds an isolate, or is Node.js when the node runs there. Nothing of the code runs in
-the flow's process, so no body is translated to Python. What the process tells is not trusted: it
-speaks for its own node only, and knows only the requests that came to it.
+The process hosts an isolate, or is Node.js if the node needs it. No user code runs in the flow's
+process, so nothing is translated to Python. The process is untrusted: it can act only for its own
+node, and can access only the HTTP requests that were sent to it.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ if TYPE_CHECKING:
     from vgd_kernel.nodes.function.function import Function
 
 MOST_TIMERS = 10_000
-"""Timers of one node at a time; they take memory of the flow's process."""
+"""Maximum number of timers per node, because they use memory in the flow's process."""
 
 _START = -1
-"""Stands for the code at the start among the numbers of messages."""
+"""The message number that represents the On Start code."""
 
 
 class _OwnBorder(Border):
-    """Shares no open requests with other borders."""
+    """A bridge that shares no open HTTP requests with other bridges."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -122,7 +122,7 @@ class ConfinedFunction(CompanionFunction):
         self._process.end(reason, "time")
 
     def effect(self, kind: str, rest: list[Any]) -> None:
-        """Carry out one effect of the code, unless it would be work of the flow's process."""
+        """Apply one effect, except work that would escape the sandbox's limits."""
         if kind in ("d", "f", "r") and (
             deadline := self._deadlines.pop(_START if kind == "r" else rest[0], None)
         ):
@@ -135,7 +135,7 @@ class ConfinedFunction(CompanionFunction):
             super().effect(kind, rest)
 
     def restart(self, reason: str, pause_s: float) -> None:
-        """Report why the process is gone, also when no message was in it, and start again."""
+        """Report why the process exited, even if it was idle, and restart."""
         while self._deadlines:
             self._deadlines.popitem()[1].cancel()
         super().restart(reason, pause_s)

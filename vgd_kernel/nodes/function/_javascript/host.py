@@ -1,4 +1,4 @@
-"""What JavaScript asks its host in the middle of a call."""
+"""Loads the JavaScript prelude and answers the synchronous calls that scripts make to Python."""
 
 from __future__ import annotations
 
@@ -15,16 +15,16 @@ from vgd_kernel.nodes.function._javascript.border import Border
 from vgd_kernel.nodes.network import _http_functions
 
 Answers = Mapping[str, Callable[..., Any]]
-"""By what is asked."""
+"""Handlers by request kind."""
 
 _PRELUDE = ("http", "prelude")
-"""In the order in which they need each other."""
+"""In dependency order."""
 
 _ON_DEMAND = {
     "url": re.compile(r"(?<!RED\.)\b(?:URL|util\b|eval\b)"),
-    "inspect": re.compile(r"(?<!RED\.)\b(?:util|eval)\b"),  # it knows a URL by its class
+    "inspect": re.compile(r"(?<!RED\.)\b(?:util|eval)\b"),  # it recognizes URLs by class
 }
-"""Parts of Node.js's library that take time to load, and how code names them."""
+"""Parts of the Node.js library that are slow to load, and patterns that detect their use."""
 
 _CODECS = {
     "big5": "big5hkscs", "euc-jp": "euc_jp", "euc-kr": "cp949", "gb18030": "gb18030",
@@ -40,14 +40,14 @@ _LABELS = {
     "gb2312": "gbk", "iso8859-1": "windows-1252", "iso8859-9": "windows-1254",
     "iso8859-11": "windows-874", "tis-620": "windows-874",
 } | {codec: name for name, codec in _CODECS.items() if name != "gbk"}  # fmt: skip
-"""Names of the standard by what Python finds for other spellings."""
+"""Encoding Standard names by Python's canonical codec name."""
 
 _ALIASES = {"gbk": "gbk", "windows-31j": "shift_jis", "x-gbk": "gbk", "x-sjis": "shift_jis"}
 """Spellings that Python does not know, or reads more narrowly."""
 
 
 def _syntax(expression: str) -> dict[str, str] | None:
-    """Return what is wrong with a JSONata expression, None when nothing is."""
+    """Return the syntax error of a JSONata expression, or None."""
     try:
         compile_jsonata(expression)
     except ExpressionError as error:
@@ -56,17 +56,15 @@ def _syntax(expression: str) -> dict[str, str] | None:
 
 
 def _unassigned(error: UnicodeError) -> tuple[str, int]:
-    """Read a byte that has no character: those of the control characters are such."""
+    """Decode an unassigned byte as a C1 control character if possible, otherwise as U+FFFD."""
     assert isinstance(error, UnicodeDecodeError)
     byte = error.object[error.start]
     single = error.encoding == "charmap" and byte < 0xA0
     return (chr(byte) if single else "\ufffd"), error.end if not single else error.start + 1
 
 
-# Encodings of texts for ``TextDecoder`` in JavaScript functions.
-#
-# Source of the names: Encoding Standard, 4.2 "Names and labels". It reads some encodings by larger
-# ones that contain them, as browsers do.
+# Encodings for ``TextDecoder``. The names are from the Encoding Standard, 4.2 "Names and labels",
+# which decodes some encodings with a superset, as browsers do.
 
 
 def encoding_named(label: str) -> str | None:
@@ -85,13 +83,13 @@ def encoding_named(label: str) -> str | None:
 
 
 def decoded(name: str, data: bytes, fatal: bool, final: bool) -> tuple[str | None, int]:
-    """Return the text of bytes, and how many of them were read.
+    """Decode bytes, and return the text and the number of bytes consumed.
 
     Args:
         name: The encoding.
         data: The bytes.
-        fatal: Whether bytes that are no text make the result None, instead of U+FFFD.
-        final: Whether no more will follow.
+        fatal: Return None for invalid input instead of inserting U+FFFD.
+        final: Whether this is the last chunk.
     """
     decoder = codecs.getincrementaldecoder(_CODECS[name])("vgd.unassigned")
     text = decoder.decode(data, final)
@@ -109,7 +107,7 @@ _ANSWERS: Answers = {
 
 
 def answering(border: Border, more: Answers) -> Callable[[bytes], bytes]:
-    """Return what takes a text with kind and arguments, and gives one with value or error."""
+    """Return a handler that maps a JSON [kind, arguments] to a JSON value or error."""
     answers = {**_ANSWERS, **more}
 
     def answer(question: bytes) -> bytes:
@@ -118,7 +116,7 @@ def answering(border: Border, more: Answers) -> Callable[[bytes], bytes]:
             kind, arguments = border.unpack(question)
             value = answers[kind](*arguments)
             return b'{"value":null}' if value is None else border.pack({"value": value})
-        except Exception as error:  # noqa: BLE001 - boundary of author's code, which is told of it
+        except Exception as error:  # noqa: BLE001 - the error is passed to the user's code
             return border.pack({"error": str(error) or type(error).__name__})
         finally:
             border.replicas.is_asking = False
@@ -126,16 +124,13 @@ def answering(border: Border, more: Answers) -> Callable[[bytes], bytes]:
     return answer
 
 
-# The scripts that function nodes find in their engine; they lie in the folder ``javascript``.
-
-
 def load_prelude(engine: JavaScript, answer: Callable[[bytes], bytes], source: str) -> bool:
-    """Give an engine what a function finds there; tell whether it is the first function.
+    """Load the scripts from ``javascript/`` that a function needs. Return True for a new engine.
 
     Args:
-        engine: An isolate or a companion.
-        answer: Answers what scripts ask in the middle of a call.
-        source: The function's code, and the names of its modules.
+        engine: An isolate or a sidecar.
+        answer: Handles the scripts' synchronous calls to the host.
+        source: The function's code and the names of its modules.
     """
     is_fresh: bool = engine.evaluate("typeof __vgd === 'undefined'")
     if is_fresh:
@@ -150,7 +145,7 @@ def load_prelude(engine: JavaScript, answer: Callable[[bytes], bytes], source: s
 
 
 def _script(name: str) -> str:
-    """Return a folder of parts, which share one scope and come in the order of their names."""
+    """Concatenate a folder's scripts, in name order, into one scope."""
     folder = files("vgd_kernel.nodes.function").joinpath("javascript", name)
     parts = sorted(folder.iterdir(), key=lambda part: part.name)
     text = "\n".join(part.read_text("utf-8") for part in parts)

@@ -1,12 +1,11 @@
-"""A function node in JavaScript: its code in the flow's isolate, its effects carried out here.
+"""Runs a JavaScript function node in the flow's V8 isolate and applies its effects.
 
-Messages that stand in the queue in a row cross the border together (`PlatformContext.following`). A
-call into the isolate returns a list of effects (send, log, status, timer, done), which are carried
-out in their order. Where the only wire of output 0 leads to another function (`_run_of_functions`)
-and nothing else waits in the run, the isolate hands messages over itself, in the queue's order, a
-slice of time per call. What it could not finish goes on before anything else. Each call takes along
-what changed of the context values that the code may read (`mirror`). `companion` does all this
-with a process of Node.js in the place of the isolate.
+Consecutive queued messages are sent in one batch (`PlatformContext.following`). Each call returns a
+list of effects (send, log, status, timer, done), which are applied in order. If the only wire of
+output 0 leads to another function (`_function_chain`) and nothing else is queued, the isolate
+forwards messages itself, in queue order, for one time slice per call. Unfinished work resumes
+before anything else. Each call includes the changes to the context values that the code may read
+(`mirror`). `sidecar` does the same with a Node.js process.
 """
 
 from __future__ import annotations
@@ -64,16 +63,16 @@ if TYPE_CHECKING:
 
 
 TIMEOUT_S = 10.0
-"""Longest time of one call when the node sets none: a loop would stop the whole run."""
+"""Default time limit of one call. An infinite loop would block the entire run."""
 
 MOST_AT_ONCE = 1000
-"""Messages that cross the border in one call: its 15 us are nothing then, and it takes 2 ms."""
+"""Messages per call: this amortizes the 15 us overhead, and takes about 2 ms."""
 
 DEFAULT_S = 5.0
-"""Longest wait for an answer when the code gives none; Node-RED's default."""
+"""Default timeout of a link call, the same as in Node-RED."""
 
 Answer = Callable[[int, bool, Any], None]
-"""Told of the end of a call: its number in the code, whether it went well, message or reason."""
+"""Callback for a finished call: its number, whether it succeeded, and the result or error."""
 
 
 class _Work:
@@ -106,9 +105,9 @@ class JavaScriptFunction:
         *,
         twin_of: TwinOf | None = None,
     ) -> None:
-        """Load the code; ``handler`` is what the run calls, where that is not `receive`.
+        """Load the code. ``handler`` is the run's entry point, if that is not `receive`.
 
-        A function in the isolate takes ``twin_of``, which creates its twin in the companion.
+        A function in the isolate takes ``twin_of``, which creates its twin in the sidecar.
 
         Raises:
             ExpressionError: The code does not parse.
@@ -216,7 +215,7 @@ class JavaScriptFunction:
             raise
 
     def receive(self, msg: Message) -> None:
-        """Handle a message, and with it those that come next for this node."""
+        """Handle a message, together with those queued directly behind it for this node."""
         if self._twin is not None:
             self._twin(msg)
             return
@@ -230,13 +229,13 @@ class JavaScriptFunction:
             return
         self._queue.append(msg)
         if self._ready:
-            if self._at_once > 1:  # else each has to come to its first pause alone
+            if self._at_once > 1:  # async code must reach its first await one message at a time
                 self._queue += self._ctx.following(self._handler, self._at_once - 1)
             if not self._runs_ahead():
                 self._flush()
 
     def _took_alone(self, msg: Message) -> bool:
-        """Do what `_flush` would for a flat message with nothing behind it, if nothing is new."""
+        """Try the fast path of `_flush`: a single flat message, with no state to synchronize."""
         ctx, border, use = self._ctx, self._border, self._use
         if use is None or use is not self._told_use or self._known or self._queue:
             return False
@@ -269,7 +268,7 @@ class JavaScriptFunction:
         return True
 
     def _flush(self) -> None:
-        """Hand over what is queued; nothing else has its turn before all of it was handled."""
+        """Send the queued messages to the engine. No other node runs until all are handled."""
         if not self._ready or not self._queue:
             return
         batch, self._queue = self._queue[: self._at_once], self._queue[self._at_once :]
@@ -328,11 +327,11 @@ class JavaScriptFunction:
             work.release()
 
     def _is_alone(self) -> bool:
-        """Tell whether others have their turn before the functions behind this one."""
+        """Return whether other nodes must run before the downstream functions."""
         return self._waits or self._ctx.behind(self._handler) != 0
 
     def _run_of_functions(self, *, alone: bool = False) -> list[JavaScriptFunction]:
-        """Return this and those behind it that take over in the isolate: no complete node hears."""
+        """Return this function and the downstream ones that the isolate can call directly."""
         if alone:
             return [self]
         run: list[JavaScriptFunction] = [self]
@@ -348,23 +347,23 @@ class JavaScriptFunction:
             run.append(after)
 
     def _rests(self) -> bool:
-        """Tell whether the isolate has done all that it was given, and has told what came of it."""
+        """Return whether the isolate has finished all its work and reported the effects."""
         busy = self._queue or self._border.is_busy
         return self._ready and not busy
 
     def _inside(self, border: Border) -> bool:
-        """Tell whether messages may come without leaving the engine behind a border."""
+        """Return whether the engine of a bridge can pass messages to this function directly."""
         busy = self._failed or self._keeps or self._queue or self._ctx.completion_heard
         is_here = self._border is border and self._twin is None and not self._reads_companion()
         return self._ready and is_here and not busy
 
     def _reads_companion(self) -> bool:
-        """Tell whether the code may read a context value that lives in the companion."""
+        """Return whether the code may read a context value that lives in the sidecar."""
         keys = self._border.companion_keys
         return bool(keys) and self._needs.reads(keys)
 
     def _hand_over(self, msgs: list[Message], twin_of: TwinOf) -> None:
-        """Let a twin in the companion handle these messages and all later ones."""
+        """Pass these messages, and all later ones, to a twin in the sidecar."""
         for token in range(self._border.numbers(0) - len(msgs), self._border.numbers(0)):
             self._tokens.pop(token, None)
         twin = twin_of(self)
@@ -373,7 +372,7 @@ class JavaScriptFunction:
         self._queue = []
 
     def _use_in(self, run: list[JavaScriptFunction], given: dict[str, Any]) -> MessageUse | None:
-        """Return what a run of functions may do with messages, and tell it to the isolate."""
+        """Return how a chain uses messages, and add that to the request if it has changed."""
         use = self._use
         if len(run) > 1:
             for node in run[1:]:
@@ -384,7 +383,7 @@ class JavaScriptFunction:
         return use
 
     def _news(self, run: list[JavaScriptFunction]) -> dict[str, Any]:
-        """Return what the isolate does not know yet; usually that is nothing."""
+        """Return the state changes that the isolate has not received. Usually there are none."""
         given: dict[str, Any] = {}
         for node in run:
             if node._stale or node._known is not node._after:
@@ -412,7 +411,7 @@ class JavaScriptFunction:
             given["current"] = " ".join(users)  # they need not ask
 
     def _enter(self, given: dict[str, Any]) -> None:
-        """Have the isolate do something else than to take messages."""
+        """Send the isolate a request other than a batch of messages."""
         run = self._run_of_functions()
         given |= {"key": self._key, "alone": self._is_alone()} | self._news(run)
         # messages that were left in the isolate may be those of a function that waits for promises
@@ -442,14 +441,14 @@ class JavaScriptFunction:
         self._carry_out(told)
 
     def _tell_again(self) -> None:
-        """Take note that the isolate may not have heard what it was told last."""
+        """Resend the state with the next call, because the last request may have been lost."""
         self._told_use, self._stale, self._around = None, True, {}
 
     def _env_values(self) -> dict[str, Any]:
         return {k: None if v is UNDEFINED else v for k, v in self._env.items()}
 
     def _look_around(self) -> dict[str, bool]:
-        """Return what a deployment may change while this node goes on."""
+        """Return the wiring flags that a deployment can change while this node keeps running."""
         heard = self._ctx.completion_heard
         return {
             "several": max(self._ctx.wire_counts, default=0) > 1,
@@ -514,7 +513,7 @@ class JavaScriptFunction:
     # running ahead
 
     def _was_ahead(self, msg: Message) -> bool:
-        """Carry out what came of a message when the code ran on it before; tell whether it did."""
+        """Apply a message's precomputed effects. Return False if there are none."""
         found = self._ahead and self._ahead.take(msg)
         if not found:
             return False
@@ -525,7 +524,7 @@ class JavaScriptFunction:
         return True
 
     def _runs_ahead(self) -> bool:
-        """Let the code run on the queued message and on later ones; tell whether it was handled."""
+        """Run the code on the queued message and later ones. Return whether it was handled."""
         ahead = self._ahead
         if not ahead or len(self._queue) > 1 or self._ctx.completion_heard or self._border.is_busy:
             return False
@@ -552,7 +551,6 @@ class JavaScriptFunction:
     # carrying out effects
 
     def effect(self, kind: str, rest: list[Any]) -> None:
-        """Carry out one effect of the code."""
         match kind:
             case "s":
                 _send_result(self._ctx, self._tokens, *rest)
@@ -605,7 +603,6 @@ class FileFunction(JavaScriptFunction):
     """A function that uses the isolate's module ``fs``; its paths start at the flow's folder."""
 
     def __init__(self, config: Function, ctx: Context, *, twin_of: TwinOf) -> None:
-        """Load the code."""
         paths = quoted_paths(config.func + config.initialize)
         self._folder = folder_of(ctx.service).for_code(paths)
         super().__init__(config, ctx, twin_of=twin_of)
@@ -634,15 +631,12 @@ def _date(key: str, pattern: str) -> str:
     return MomentLibrary(RUNNING[key]._ctx).now(pattern)
 
 
-# What the code of a JavaScript function did, carried out in the run.
-
-
 RUNNING: dict[str, Any] = {}
-"""Function nodes by their key in the engines: an engine tells effects of all its nodes."""
+"""Function nodes by key. An engine reports the effects of all its nodes together."""
 
 
 def carry_out(border: Border, text: bytes) -> bool:
-    """Carry out a list of effects; tell whether messages still wait in the engine."""
+    """Apply a list of effects. Return whether messages are still waiting in the engine."""
     has_more = False
     border.replicas.prefetched.clear()
     for key, kind, *rest in border.unpack(text):
@@ -653,7 +647,7 @@ def carry_out(border: Border, text: bytes) -> bool:
             border.replicas.prefetched[tuple(rest[0])] = rest[1]
             continue
         owner = RUNNING.get(key)
-        if owner is None or owner._border is not border:  # an engine speaks for its own nodes
+        if owner is None or owner._border is not border:  # an engine may act only for its nodes
             continue
         if kind == "M":
             border.send_merged(rest[0], owner._ctx.send)
@@ -675,18 +669,18 @@ def _send_result(
     then: Any,
     comes_back: bool = False,
 ) -> None:
-    """Send a result in Node-RED's shape.
+    """Send a result in Node-RED's format.
 
-    Node-RED gives the first wire the object itself, which the code may change afterwards, and the
-    other wires clones made at once.
+    Node-RED gives the first wire the object itself, which the code may modify afterward. The other
+    wires get clones that are made immediately.
 
     Args:
-        ctx: The function node.
-        came: The messages that the code got.
-        number: That of the message for which it sends.
-        result: What it is now.
-        then: What it was when the code sent it without a copy; None when it sent a copy.
-        comes_back: The result is the original message: it goes on as the same object.
+        ctx: The function node's context.
+        came: The input messages, by number.
+        number: The number of the input that produced the result.
+        result: The result's current value.
+        then: Its value when the code sent it without cloning, or None if it was cloned.
+        comes_back: The result is the input message, which must keep its identity.
     """
     msg = came.get(number) if comes_back and number is not None else None
     if msg is not None:
@@ -713,21 +707,16 @@ def _first_of(result: Any) -> Message | None:
     return next((msg for msg in found if msg is not None), None)
 
 
-# What JavaScript asks for and waits for: flows behind a link in node, JSONata, an end in time.
-
-
 class LinkCalls:
-    """The open calls of one function node."""
+    """A function node's asynchronous host calls: link calls, JSONata and context commits."""
 
     def __init__(self, ctx: Context, answer: Answer) -> None:
-        """Listen for what comes back."""
         self._ctx = platform(ctx)
         self._answer = answer
         self._open: dict[str, tuple[int, Timer, Message]] = {}
         self._ctx.on_link_return(self._come_back)
 
     def ask(self, kind: str, number: int, *rest: Any) -> None:
-        """Begin what the code asks for: a link call, JSONata, or a commit."""
         begin = self._begin if kind == "k" else self._evaluate if kind == "j" else self._commit
         begin(number, *rest)
 
@@ -781,7 +770,7 @@ class LinkCalls:
 
 
 def timed_out(limit_s: float, error: NodeTimeoutError) -> dict[str, str]:
-    """Return what catch nodes are told of code that was ended; a set limit has Node-RED's text."""
+    """Return the error for terminated code. An explicit timeout uses Node-RED's message."""
     if not limit_s or isinstance(error, NodeMemoryError):
         return {"message": str(error)}
     return {

@@ -55,7 +55,6 @@ class ScopeMirror:
     """
 
     def __init__(self, store: MirroredStore, scope: ScopeId) -> None:
-        """Start without replicas."""
         self.store, self.scope = store, scope
         self.replicas: list[Replica] = []
         self.shared: dict[Any, Any] = {}
@@ -265,7 +264,7 @@ class ScopeMirror:
     # from the engines to Python
 
     def _read(self, key: Any, keys: Keys) -> tuple[Any, ...]:
-        """Return the value at a path in the engine that is ahead; nothing if it takes a fetch."""
+        """Read a path from the engine that is ahead. Return () if that requires a fetch."""
         overlapping: list[Keys] = []
         if references := self.references.get(key):
             self._publish(key, references.around(keys) + references.below(keys))
@@ -410,6 +409,6 @@ def _is_patchable(value: Any, keys: paths.Path) -> bool:
 
 
 def _graft(root: Any, keys: Keys, reference: Reference) -> bool:
-    """Put a part that code holds in the place of an equal copy; False if there is none."""
+    """Replace an equal copy with the part that code holds. Return False if there is none."""
     is_equal = fingerprint(paths.get(root, keys)) == reference.fingerprint
     return is_equal and paths.set(root, keys, reference.value)

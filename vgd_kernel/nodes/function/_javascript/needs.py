@@ -1,4 +1,4 @@
-"""What JavaScript code may read of the world outside."""
+"""Static analysis of JavaScript: the context, environment and message properties it uses."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ RESERVED_WORDS = frozenset(
     switch this throw true try typeof undefined var void while with yield __libs
     """.split()  # noqa: SIM905 - easier to read
 )
-"""Names that no variable of an author may have."""
+"""Names that user variables cannot have."""
 
 _COMMENTS = re.compile(
     r"""(\\.|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`)|//[^\n]*|/\*.*?\*/""",
     re.DOTALL,
 )
-"""Comments, or a text or an escaped sign, in which two slashes begin none."""
+"""Matches comments, and the strings and escapes in which two slashes do not start one."""
 
 _MSG = re.compile(r"(?<![\w$])msg(?![\w$])")
 _NAME = re.compile(r"""\s*(?:\??\.\s*([A-Za-z_$][\w$]*)|(?:\?\.)?\[\s*(['"])([\w $-]+)\2\s*\])""")
@@ -48,13 +48,13 @@ _CLOSED = re.compile(r"\s*\)")
 _ASSIGNS = re.compile(r"\s*(?:\*\*|<<|>>>?|&&|\|\||\?\?|[*/%&|^+-])=(?!=)|\s*=(?![=>])")
 _SET = re.compile(r"\s*=(?![=>])")
 _SET_BEFORE = ("(", "[", ",", ":", "{")
-"""Behind these an assignment may be a default in a pattern, which reads."""
+"""After these, an assignment may be a destructuring default, which reads the property."""
 
 _BEFORE_WRITE = re.compile(r"(?:\+\+|--|\bdelete|\bfor\s*\(|\bawait\s*\()\s*\Z")
 _HIDDEN = re.compile(
     r"\\u|(?<![\w$])(?:eval|arguments|with|debugger|Function)(?![\w$])|\bdone\s*\(\s*[^\s)]"
 )
-"""How code may reach the whole message; `node.done(error)` hands it to catch nodes."""
+"""Indirect access to the entire message. `node.done(error)` passes it to catch nodes."""
 
 _FUNCTIONS = re.compile(
     r"""\bfunction\b|\bclass\b|=>\s*(?:[{/]|\Z)|(?!\b(?:if|for|while|switch|catch)\b)"""
@@ -65,24 +65,24 @@ _OTHER_RETURN = re.compile(
     r"\breturn\b(?!\s*(?:;|\}|\Z|(?:msg|null|undefined)[ \t]*[;}\n]|null\Z|msg\Z))"
 )
 _LATE = re.compile(r"(?:=>|\bfunction\b).*\bdone\s*\(", re.DOTALL)
-"""``node.done()`` in a function, which may run when the rest of the message is forgotten."""
+"""``node.done()`` in a callback, which may run after the rest of the message is released."""
 
 _INHERITED = frozenset({"__proto__", "constructor", "prototype"})
 
 
 class Needs:
-    """The context and environment values that some code may read.
+    """The context and environment values that a function's code may read.
 
     Attributes:
-        env: Names of environment values.
-        env_known: Whether every name that there is stands in them.
-        scopes: The keys by scope, None for all of them.
-        stores: The named context stores, the default one first.
-        in_subflow: Whether ``$parent.`` leads to another flow, and not to the global context.
+        env: Names of environment variables.
+        env_known: Whether ``env`` lists every variable that exists.
+        scopes: The keys by scope. None means all keys.
+        stores: The named context stores, with the default first.
+        in_subflow: Whether ``$parent.`` refers to another flow rather than the global context.
     """
 
     def __init__(self, source: str, ctx: Context) -> None:
-        """Read the code, without its comments."""
+        """Analyze source code that has no comments."""
         asks = len(re.findall(r"\benv\b", source))
         self.env = {match[2] for match in _TEXT.finditer(source)} if asks else set()
         self.env_known = asks > len(_ENV_OF_TEXT.findall(source))
@@ -112,7 +112,7 @@ class Needs:
         return any(scope in scopes and key in (scopes[scope] or (key,)) for scope, key in keys)
 
     def seed(self, ctx: Context) -> dict[str, Any]:
-        """Return the values that show through in the global context where none is set."""
+        """Return the defaults for unset keys of the global context."""
         if "global" not in self.scopes:
             return {}
         keys = self.scopes["global"]
@@ -146,49 +146,46 @@ def undeclared_names(source: str) -> set[str]:
 
 
 def calls_done(source: str) -> bool:
-    """Tell whether code says itself when it is done.
+    """Return whether the code calls `node.done()` itself.
 
-    As in Node-RED: `node.done()` stands somewhere, and a call not in comments alone.
+    As in Node-RED, the text `node.done()` must occur, and some call must be outside comments.
     """
     plain = re.search(r"node\.done\s*\(\s*\)", source)
     return plain is not None and bool(re.search(r"\bnode\.done\s*\(", without_comments(source)))
 
 
 def names_without_declaration(source: str, libraries: set[str]) -> list[str]:
-    """Return the names that code (given without comments) may set but not declare.
+    """Return the names that code (without comments) may assign without declaring.
 
-    In Node-RED each function node has globals of its own; here such a name becomes a variable
-    that the codes of one node share. One more name than there is does no harm, but that reading
-    it is no ReferenceError. What code sets by ``globalThis.name`` is seen by all nodes.
+    In Node-RED, each function node has separate globals. Here each such name becomes a variable
+    that the node's scripts share. A false positive only means that reading the name does not throw
+    a ReferenceError. Properties set through ``globalThis.name`` are visible to all nodes.
     """
     assigned = set(_ASSIGNED.findall(source))
     return sorted(assigned - libraries - RESERVED_WORDS)
 
 
-# Which properties of ``msg`` a function body can touch: only these cross into the isolate.
+# Only the properties of ``msg`` that a function body can access are sent to the isolate.
 #
-# The rest of the message stays here, by reference, and what the body changed is put into it when it
-# comes out. That is sound only where the body cannot see that something is missing, so `use_of_msg`
-# gives up (None: everything crosses) unless every place where the letters ``msg`` stand in the
-# source as a word, comments and texts included, has one of two forms:
+# The rest of the message stays in Python, and the body's changes are merged into it. This is safe
+# only if the body cannot notice that properties are missing, so `use_of_msg` returns None (send
+# everything) unless each occurrence of the word ``msg``, even in comments and strings, is one of:
 #
-# * ``msg.NAME`` or ``msg["NAME"]``, not called (the method would get the message as its ``this``);
-# * ``return msg`` or ``return [msg, null]`` at the end of a statement, in code without functions of
-#   its own that could be what returns.
+# - ``msg.NAME`` or ``msg["NAME"]``, not called (a method would get the message as ``this``)
+# - ``return msg`` or ``return [msg, null]`` ending a statement, in code with no inner functions
 #
-# No parser is needed for that: whatever a place turns out to be, a use of the variable has a form
-# that is allowed, and a form that stands in a text only makes one more name cross.
+# This needs no parser: a match in a string or comment only causes one more property to be sent.
 
 
 @dataclass(frozen=True, slots=True)
 class MessageUse:
-    """What a body may do with its message.
+    """The message properties that a function body may access.
 
     Attributes:
-        names: Properties that it may read.
-        written: Those that it may assign or delete; what a value holds may be changed of all.
-        deletes: Whether it may delete any.
-        request: Of ``msg.req`` it touches only these; None: it may touch all.
+        names: Properties that it may read. It may also mutate their values in place.
+        written: Properties that it may assign or delete.
+        deletes: Whether it may delete any property.
+        request: The properties of ``msg.req`` that it accesses. None means all.
     """
 
     names: frozenset[str]
@@ -197,7 +194,6 @@ class MessageUse:
     request: frozenset[str] | None = frozenset()
 
     def as_json(self) -> dict[str, Any]:
-        """Return it as the isolate takes it."""
         return {
             "names": sorted(self.names),
             "written": sorted(self.written),
@@ -206,7 +202,7 @@ class MessageUse:
         }
 
     def joined(self, other: MessageUse) -> MessageUse:
-        """Return what this body and another one may do, one after the other."""
+        """Return the combined use of two chained functions."""
         narrow = self.request is not None and other.request is not None
         return MessageUse(
             self.names | other.names,
@@ -220,7 +216,7 @@ class MessageUse:
 
 @lru_cache(4096)
 def use_of_msg(source: str) -> MessageUse | None:
-    """Return what a function body may do with ``msg``; None when that cannot be told."""
+    """Return how a function body uses ``msg``, or None if that cannot be determined."""
     if _HIDDEN.search(source) or _LATE.search(source):
         return None
     names: set[str] = set()
@@ -252,13 +248,13 @@ def use_of_msg(source: str) -> MessageUse | None:
     if returned and _FUNCTIONS.search(source):
         return None
     if _NODE.search(source) or _OTHER_RETURN.search(source):
-        names.add("_msgid")  # what it sends gets the id
+        names.add("_msgid")  # new messages inherit the ID
     narrow = None if request is None else frozenset(request)
     return MessageUse(frozenset(names), frozenset(written), "delete" in source, narrow)
 
 
 def _below(before: str, source: str, end: int) -> str | None:
-    """Return the only property of a property that a place reads; None when it may do more."""
+    """Return the single nested property that an occurrence reads, or None if it may do more."""
     found = _NAME.match(source, end)
     if found is None or _CALLED.match(source, found.end()):
         return None
@@ -267,7 +263,7 @@ def _below(before: str, source: str, end: int) -> str | None:
 
 
 def _only_read(before: str, source: str, end: int) -> bool:
-    """Tell whether a place is certainly none that is assigned to."""
+    """Return whether an occurrence is definitely not an assignment target."""
     if _BEFORE_WRITE.search(before) or _ASSIGNS.match(source, end):
         return False
     if _CLOSED.match(source, end):

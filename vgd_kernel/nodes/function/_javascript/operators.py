@@ -1,8 +1,7 @@
-"""JavaScript's operators on values for which Python certainly gives the same; others go to V8.
+"""JavaScript's operators and built-in functions, for values where Python matches V8 exactly.
 
-Numbers are JavaScript's: whole ones are exact below 2^53, and whole results are ints, as what
-comes out of the isolate. The zero below zero tells itself by a division alone, and nothing here
-divides by zero.
+Integers are exact below 2^53, and integral results are ints, as they are from the isolate. Negative
+zero is observable only through division by zero, which is left to V8.
 """
 
 from __future__ import annotations
@@ -20,10 +19,10 @@ from vgd_kernel.model.net.http import HttpRequest
 
 _SAFE = 2**53
 _HALF = 2**52
-"""The sum of two that are nearer to zero is exact."""
+"""The sum of two integers below this magnitude is exact."""
 
 _MOST_TEXT = 1_000_000
-"""Characters of a text that is put together; V8 watches over the memory of longer ones."""
+"""Maximum length of a concatenated string. Longer ones go to V8, which limits memory."""
 
 _NUMERAL = re.compile(r"-?(?:0|[1-9][0-9]{0,14})(?:\.[0-9]{1,15})?\Z", re.ASCII)
 _HIGH_END = re.compile("[\ud800-\udbff]\\Z")
@@ -32,11 +31,11 @@ _CONTAINERS = frozenset({dict, list})
 _NUMBERS = frozenset({int, float})
 
 _MOST = 100
-"""Arguments that nobody counts."""
+"""The argument limit of variadic functions."""
 
 
 class UncertainError(Exception):
-    """Only V8 knows what comes of a value."""
+    """The result may differ from JavaScript's, so V8 must run the code."""
 
 
 def number(value: Any) -> int | float:
@@ -57,7 +56,7 @@ def number(value: Any) -> int | float:
 
 
 def result(found: int | float) -> int | float:
-    """Return a number that was computed, when it is exact."""
+    """Return a computed number, or raise if it may be inexact."""
     if found.__class__ is float:
         found = whole(found)
     if found.__class__ is int and not -_SAFE < found < _SAFE:
@@ -66,7 +65,7 @@ def result(found: int | float) -> int | float:
 
 
 def text(value: Any) -> str:
-    """Return a value as a text."""
+    """Return ``String(value)``."""
     if value.__class__ is str:
         return value
     if value is None or value is UNDEFINED:
@@ -138,7 +137,7 @@ def alike(left: Any, right: Any) -> bool:
 
 
 def _is_ascii(value: Any) -> bool:
-    """Tell whether a value is a text whose halves are its characters."""
+    """Return whether a value is an ASCII string, whose UTF-16 code units are its characters."""
     return value.__class__ is str and value.isascii()
 
 
@@ -177,7 +176,7 @@ def member(value: Any, name: str) -> Any:
 
 
 def element(value: Any, index: Any) -> Any:
-    """Return ``value[index]`` of a list that has so many."""
+    """Return ``value[index]`` for a list index that is in range."""
     if value.__class__ is list and index.__class__ is int and 0 <= index < len(value):
         return value[index]
     raise UncertainError
@@ -191,26 +190,26 @@ def place(value: Any) -> Any:
 
 
 def growing(value: Any) -> Any:
-    """Return a list to which something may be added."""
+    """Return the value if it is a list that can be appended to."""
     if value.__class__ is not list:
         raise UncertainError
     return value
 
 
 def item(value: Any) -> Any:
-    """Return a value that goes into a list; what becomes of ``undefined`` there is V8's to say."""
+    """Return a list item. ``undefined`` in a list is left to V8."""
     if value is UNDEFINED:
         raise UncertainError
     return value
 
 
 def is_given(value: Any) -> bool:
-    """Tell whether ``??`` takes a value."""
+    """Return whether a value is neither null nor undefined."""
     return value is not None and value is not UNDEFINED
 
 
 def returned(value: Any, depth: int = 2) -> Any:
-    """Return what a body returns when it may be sent: messages, null, or lists of them."""
+    """Return a body's result if it can be sent: messages, null, or lists of them."""
     if value is UNDEFINED or value is None:
         return None
     if value.__class__ is dict:
@@ -223,19 +222,19 @@ def returned(value: Any, depth: int = 2) -> Any:
 
 
 def give_up() -> None:
-    """Leave a body to V8, where something comes that is not translated."""
+    """Fall back to V8, at code that is not translated."""
     raise UncertainError
 
 
 def exact(value: Any, is_lossy: bool) -> Any:
-    """Return a context value, unless fetching it has revealed that it is more in V8."""
+    """Return a context value, unless the fetch showed that only V8 has its exact version."""
     if is_lossy:
         raise UncertainError
     return value
 
 
 def put_back(holder: dict[str, Any], name: str, value: Any) -> None:
-    """Undo that a property was set; ``ABSENT`` when there was none."""
+    """Undo a property assignment. ``ABSENT`` means that the property did not exist."""
     if value is ABSENT:
         del holder[name]
     else:
@@ -243,7 +242,7 @@ def put_back(holder: dict[str, Any], name: str, value: Any) -> None:
 
 
 def restore(holder: dict[str, Any], before: dict[str, Any]) -> None:
-    """Undo that a property was deleted."""
+    """Undo a property deletion."""
     holder.clear()
     holder.update(before)
 
@@ -255,10 +254,10 @@ def undo(changes: list[tuple[Any, ...]]) -> None:
 
 
 ABSENT = object()
-"""Stands for a property that was not there."""
+"""Marks a property that did not exist."""
 
 UNCERTAIN = (UncertainError, ArithmeticError, ValueError)
-"""What tells that V8 has to run a body; nothing has been changed then."""
+"""Exceptions that mean V8 must run the body. The body's changes have been undone."""
 
 OPERATORS = {
     function.__name__: function
@@ -272,18 +271,16 @@ OPERATORS |= {"pop": list.pop, "true": truthy}
 """What translated bodies call, by name."""
 
 
-# JavaScript's functions and methods that simple bodies may call; see `translation`.
-#
-# Each gives what V8 gives, or raises one of `UNCERTAIN`.
+# Built-in functions and methods. Each returns the same as V8, or raises one of `UNCERTAIN`.
 
 
 class Callee(NamedTuple):
-    """A function of JavaScript.
+    """A JavaScript built-in function.
 
     Attributes:
-        call: What does the same; a method gets its object first.
-        least: Fewest arguments.
-        most: Most arguments.
+        call: The Python equivalent. A method gets its receiver as the first argument.
+        least: Minimum number of arguments.
+        most: Maximum number of arguments.
     """
 
     call: Callable[..., Any]
@@ -291,12 +288,12 @@ class Callee(NamedTuple):
     most: int = 1
 
     def name(self, name: str) -> str:
-        """Return the name in Python of what has a name in JavaScript."""
+        """Return the Python identifier for a JavaScript name."""
         return f"{name.replace('.', '_')}_"
 
 
 def _clock() -> float:
-    """Return what ``performance.now()`` does."""
+    """The equivalent of ``performance.now()``."""
     return time.perf_counter() * 1000
 
 
@@ -345,12 +342,12 @@ def _to_fixed(value: Any, digits: Any = 0) -> str:
     is_number = value.__class__ in (int, float) and abs(value) < 1e21
     if not is_number or digits.__class__ is not int or not 0 <= digits < 20:
         raise UncertainError
-    exact = Decimal(value or 0)  # not the zero below zero
+    exact = Decimal(value or 0)  # avoids negative zero
     return f"{exact.quantize(Decimal(1).scaleb(-digits), ROUND_HALF_UP):f}"
 
 
 def _of_text(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a method of texts whose halves are their characters, as all its arguments are."""
+    """Wrap a string method so that it accepts only ASCII strings."""
 
     def apply(*texts: Any) -> Any:
         for each in texts:
@@ -396,7 +393,7 @@ METHODS = {
     "toUpperCase": Callee(_of_text(str.upper), 0, 0),
     "trim": Callee(_of_text(lambda value: value.strip(" \t\n\r\v\f")), 0, 0),
 }
-"""Those of texts and numbers."""
+"""String and number methods."""
 
 CALLED = {callee.name(name): callee.call for name, callee in (FUNCTIONS | METHODS).items()}
 CALLED["clock"] = _clock

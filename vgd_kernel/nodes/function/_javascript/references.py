@@ -46,18 +46,17 @@ _UNREFERENCED = _most_references([[]])
 
 
 class Reference:
-    """A container that was handed out.
+    """A container from a context store that Python code has received.
 
     Attributes:
         value: The container.
-        fingerprint: Of the content that the engines know.
-        text: That content as it crosses; empty until an engine could change it too.
+        fingerprint: The fingerprint of the content that the engines have.
+        text: That content as JSON. It is empty until an engine could change it too.
     """
 
     __slots__ = ("_checks", "fingerprint", "text", "value")
 
     def __init__(self, value: Any, text: str = "") -> None:
-        """Remember the current content."""
         self.value, self.text = value, text
         self.fingerprint = fingerprint(value)
         self._checks = 0
@@ -100,19 +99,16 @@ class References:
     """The references into one top-level value, by path."""
 
     def __init__(self) -> None:
-        """Start with none."""
         self.by_path: dict[Keys, Reference] = {}
         self._descendants: Counter[Keys] = Counter()
 
     def add(self, path: Keys, reference: Reference) -> None:
-        """Add or replace one."""
         if path not in self.by_path:
             for depth in range(len(path)):
                 self._descendants[path[:depth]] += 1
         self.by_path[path] = reference
 
     def remove(self, path: Keys) -> None:
-        """Remove one."""
         del self.by_path[path]
         for depth in range(len(path)):
             self._descendants[parent := path[:depth]] -= 1
@@ -120,11 +116,11 @@ class References:
                 del self._descendants[parent]
 
     def around(self, path: Keys) -> list[Keys]:
-        """Return the paths of those that are at a path or contain it."""
+        """Return the referenced paths that equal or contain a path."""
         return [path[:depth] for depth in range(len(path) + 1) if path[:depth] in self.by_path]
 
     def below(self, path: Keys) -> list[Keys]:
-        """Return the paths of those inside the value at a path."""
+        """Return the referenced paths strictly inside a path."""
         if path not in self._descendants:
             return []
         return [other for other in self.by_path if other[: len(path)] == path != other]

@@ -1,4 +1,4 @@
-"""The context values that one JavaScript engine has, and the messages about them; see `mirror`."""
+"""A JavaScript engine's replicas of context values, and their update protocol; see `mirror`."""
 
 from __future__ import annotations
 
@@ -33,10 +33,10 @@ MOST_PATCHES = 10_000
 """An engine that has missed more changes of a value gets the whole value again."""
 
 FETCH_S = 1.0
-"""Shortest pause before values are fetched although nothing has asked for them."""
+"""Minimum interval between background fetches."""
 
 FETCH_SHARE = 200
-"""That pause is this many times as long as the last such fetch took."""
+"""The interval is at least this many times the duration of the last background fetch."""
 
 REQUEST_S = 60.0
 """Time limit for converting one value."""
@@ -59,7 +59,6 @@ class Replica:
     """
 
     def __init__(self, engine: Replicas, number: int, mirror: ScopeMirror) -> None:
-        """Start with every value missing."""
         self.engine, self.number, self.mirror = engine, number, mirror
         self.stale: dict[Any, None] = dict.fromkeys(mirror.store.table(mirror.scope))
         self.patches: dict[Any, list[str]] = {}
@@ -114,7 +113,7 @@ class Replica:
         border = engine.border
         met_before, border.met_companion = border.met_companion, False
         text = engine.text_of(self._exact(key, value))
-        if not border.met_companion:  # else every function that reads it has to notice that
+        if not border.met_companion:  # otherwise it stays stale, so that each reader notices
             del self.stale[key]
         border.met_companion |= met_before
         is_faithful = not is_mutable(value) or engine.is_faithful(value, text)
@@ -127,7 +126,7 @@ class Replica:
             mirror.watch(key, (), value)
 
     def _exact(self, key: Any, value: Any) -> Any:
-        """Return a value with its Maps and functions, if the run's isolate has more of it."""
+        """Return a value with its Maps and functions, if the run's isolate has them."""
         for other in self.mirror.replicas:
             is_isolate = other.engine.border is self.engine.border.isolate
             if is_isolate and key in other.lossy and key not in self.lossy:
@@ -136,7 +135,7 @@ class Replica:
         return value
 
     def patch(self, key: Any, patches: list[list[Any]]) -> None:
-        """Keep changes for the engine's next call."""
+        """Queue changes for the engine's next call."""
         if key in self.stale:
             return
         waiting = self.patches.setdefault(key, [])
@@ -183,7 +182,7 @@ class Replica:
             self.engine.keeps_alive(self, key)
 
     def take(self, key: str, kind: str, *arguments: Any) -> None:
-        """Carry out a change that the engine reports."""
+        """Apply a change that the engine reports."""
         mirror = self.mirror
         if kind == "ahead" and arguments[0] and key in self.stale:
             self._replace(key, "{}", False, in_place=False)  # until it is fetched
@@ -264,7 +263,6 @@ class Replicas:
     """
 
     def __init__(self, border: Border) -> None:
-        """Start with none."""
         self.border = border
         self.isolates: dict[JavaScript, None] = {}
         self.contended: set[str] = set()
@@ -325,11 +323,11 @@ class Replicas:
         self.outbox.append([self._serial, *update])
 
     def updates(self) -> str:
-        """Return the outbox as it crosses; the engine skips what it has already applied."""
+        """Return the outbox as JSON. The engine skips updates that it has already applied."""
         return _json(self.outbox).decode()
 
     def take(self, changes: list[list[Any]]) -> None:
-        """Carry out the changes that the engine reports."""
+        """Apply the changes that the engine reports."""
         for number, *change in changes:
             if number in self._replicas:
                 self._replicas[number].take(*change)
@@ -358,11 +356,9 @@ class Replicas:
         return value
 
     def text_of(self, value: Any) -> str:
-        """Return a value as it crosses."""
         return self.border.pack_value(value).decode()
 
     def value_of(self, text: str) -> Any:
-        """Return the value of a text."""
         return self.border.unpack(text.encode())
 
     def is_faithful(self, value: Any, text: str) -> bool:
@@ -375,7 +371,7 @@ class Replicas:
             return False
 
     def keeps_alive(self, replica: Replica, key: str) -> None:
-        """Note that a value is more in this engine than in Python."""
+        """Record that only this engine has the exact version of a value."""
         shared = "global" if replica.mirror.scope == "global" else "flow"
         scope: Any = "node" if replica.number in self._private else shared
         self.border.keeps_alive(scope, key)
@@ -405,7 +401,6 @@ class NodeContexts:
     """
 
     def __init__(self, engine: Replicas, needs: Needs, ctx: Context) -> None:
-        """Open the replicas."""
         self._engine = engine
         self._uses: list[tuple[Replica, Collection[str] | None]] = []
         self.places: dict[str, list[list[Any]]] = {}

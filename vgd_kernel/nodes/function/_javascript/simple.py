@@ -1,4 +1,4 @@
-"""A function node whose JavaScript needs no isolate, until a message comes that only V8 knows."""
+"""Runs a function node's JavaScript as translated Python, and falls back to V8 when needed."""
 
 from __future__ import annotations
 
@@ -22,18 +22,18 @@ _CLOCKS = frozenset({"perf_hooks", "node:perf_hooks"})
 _REACHES_MESSAGE = re.compile(
     r"\b(?:msg|handle|arguments|eval|exec|locals|vars|Function|_getframe)\b|\\u"
 )
-"""How code may come to its message, in JavaScript and in Python."""
+"""Matches any way for JavaScript or Python code to access its message."""
 
 AWAY = 20
-"""Messages that V8 handles after one that only it knew, until the translation is tried again."""
+"""Number of messages that V8 handles after a fallback, before the translation is retried."""
 
 
 class Simple(NamedTuple):
     """The translation of a node's code.
 
     Attributes:
-        body: Of what it does with messages.
-        begin: Of what it does at the start, if anything.
+        body: The On Message code.
+        begin: The On Start code, if any.
     """
 
     body: Translation
@@ -41,7 +41,7 @@ class Simple(NamedTuple):
 
 
 def simple(config: Function) -> Simple | None:
-    """Return the translation of JavaScript that needs its isolate for some messages at most."""
+    """Return the translation of a node's code, or None if it always needs V8."""
     if config.language == "python" or any(lib.module not in _CLOCKS for lib in config.libs):
         return None
     if without_comments(config.finalize).strip():
@@ -56,7 +56,7 @@ def simple(config: Function) -> Simple | None:
 
 
 def only_reads(config: Function) -> bool:
-    """Tell whether code changes no message: it names none, or all of it is known."""
+    """Return whether the code provably does not modify its message."""
     if _REACHES_MESSAGE.search(config.func) is None:
         return True
     found = simple(config)
@@ -64,15 +64,15 @@ def only_reads(config: Function) -> bool:
 
 
 class SimpleFunction(JavaScriptFunction):
-    """Handles messages by the translation of its code.
+    """A function node that handles messages with its translated code.
 
-    It is loaded into the isolate when a message needs that, or when a function there hands on to
-    it; or at once, when V8 has to tell whether all of its code is JavaScript. V8 goes on with the
-    messages after that one; the translation takes over when nothing is left to do there.
+    The code is loaded into the isolate when a message needs V8 or a function there chains to this
+    one. Partly translated code is loaded at startup, so that V8 checks its syntax. After a
+    fallback, V8 handles the following messages, and the translation resumes once the isolate is
+    idle.
     """
 
     def __init__(self, config: Function, ctx: Context, simple: Simple, *, twin_of: TwinOf) -> None:
-        """Take the code and its translation; the isolate is left alone."""
         self._twin_of = twin_of
         self._config = config
         self._ctx = platform(ctx)
@@ -98,7 +98,7 @@ class SimpleFunction(JavaScriptFunction):
             super().__init__(self._config, self._ctx, twin_of=self._twin_of)
 
     def _leave(self) -> None:
-        """Let V8 go on."""
+        """Fall back to V8."""
         self._body, self._away = None, AWAY
         self._load()
 
@@ -110,7 +110,6 @@ class SimpleFunction(JavaScriptFunction):
         return super()._inside(border)
 
     def receive(self, msg: Message) -> None:
-        """Handle a message here, or in the isolate."""
         if self._body is None:
             if self._away > 0 or self._twin or not self._rests():
                 self._away -= 1
@@ -131,7 +130,7 @@ class SimpleFunction(JavaScriptFunction):
             self._ctx.done(msg)
 
     def _send_new(self, msg: Message, result: Any) -> None:
-        """Send what was made; it gets the id of the incoming message."""
+        """Send new messages with the ID of the incoming message."""
         id = msg.get("_msgid")
         if id is None or id is UNDEFINED:
             id = self._ctx.new_id()

@@ -1,13 +1,13 @@
-"""Simple JavaScript bodies as Python functions, for which no message has to go into V8.
+"""Translates simple JavaScript function bodies to Python, so that messages need not enter V8.
 
-What is known: ``msg.NAME`` and what is in it, variables, texts, numbers, objects, lists, the usual
-operators and functions, context values, ``if``, and ``return`` of messages. A body with anything
-else, or one that may be no JavaScript at all, is not translated. Only a block after ``if`` or
-``else`` may hold what is not known: V8 runs the body when a message gets there.
+The supported subset is ``msg.NAME`` and nested properties, variables, strings, numbers, objects,
+arrays, common operators and functions, context values, ``if``, and returning messages. A body with
+anything else, or with possibly invalid syntax, is not translated. Only an ``if`` or ``else`` block
+may contain unsupported code; V8 runs the body for messages that reach that block.
 
-When an operator gives up (`operators`), or such a block is reached, what the body has
-changed is undone, and V8 runs it anew. So lines that change something are written with one that
-notes how to undo them; it is left out where nothing after it can give up.
+When an operator gives up (`operators`) or such a block is reached, the body's changes are undone
+and V8 runs it from the start. Each mutation is therefore preceded by a line that records its undo
+step, unless nothing after it can give up.
 """
 
 from __future__ import annotations
@@ -43,12 +43,12 @@ _CERTAIN = re.compile(r"\b(?:get|true|get_node|get_flow|get_global|clock|Date_no
 
 _NO_REGEXP_BEHIND = frozenset({"name", "number"})
 _HOISTED = frozenset({"var", "function"})
-"""Words by which a block declares names for what is around it."""
+"""Keywords whose declarations are hoisted out of a block."""
 
 _LATER = re.compile(
     r"\b(?:await|async|Promise|then|promisify|on|linkcall|evaluate\w+|set(?:Timeout|Interval|Immediate))\b"
 )
-"""By these V8 would do something later, with values that the translation has changed since."""
+"""Matches deferred work, which V8 would run on values that the translation has since changed."""
 
 Kind = Literal["name", "number", "text", "sign", "end"]
 
@@ -73,7 +73,7 @@ _LEVELS = (
     ("+", "-"),
     ("*", "/", "%"),
 )
-"""Operators between two values, those that bind least first."""
+"""Binary operators, from lowest to highest precedence."""
 
 OPERATIONS = {
     "+": "plus({}, {})",
@@ -90,7 +90,7 @@ OPERATIONS = {
     "==": "alike({}, {})",
     "!=": "(not alike({}, {}))",
 }
-"""What those that look at both values become; the names are of `operators`."""
+"""Templates for the operators that do not short-circuit. The functions are in `operators`."""
 
 _ARITHMETIC = frozenset("+-*/%")
 _SIGNS = {"!": "(not true({}))", "-": "minus(0, {})", "+": "number({})", "typeof": "kind({})"}
@@ -99,25 +99,25 @@ _INHERITED = {"constructor", "hasOwnProperty", "isPrototypeOf", "propertyIsEnume
 _INHERITED |= {"prototype", "toLocaleString", "toString", "valueOf", "$vgd"}
 
 CONTEXTS: dict[str, Scope] = {"context": "node", "flow": "flow", "global": "global"}
-"""What code calls a context store, to its scope."""
+"""Context scopes by their JavaScript name."""
 
 ROOTS = frozenset({name.partition(".")[0] for name in FUNCTIONS} | set(CONTEXTS))
-"""Names of what is there without a declaration."""
+"""The supported global names."""
 
 _KEY = re.compile(r"[A-Za-z_]\w*\Z", re.ASCII)
 
 _MOST_LEVELS = 30
-"""Deeper expressions are none that a person writes, and too deep for Python's compiler."""
+"""Maximum expression depth. Handwritten code is shallower, and Python's compiler has limits."""
 
 
 class Translation(NamedTuple):
-    """What does what a body does.
+    """A function body translated to Python.
 
     Attributes:
-        make: Makes the function, given what `body` gives.
-        scopes: The context stores that it uses.
-        is_whole: Whether all of the body is known.
-        only_reads: Whether it changes nothing that is in a message.
+        make: The generated factory that `body` calls.
+        scopes: The context scopes that it uses.
+        is_whole: Whether the entire body was translated.
+        only_reads: Whether it leaves the message unchanged.
     """
 
     make: Callable[..., Body]
@@ -128,13 +128,12 @@ class Translation(NamedTuple):
     def body(self, ctx: Context, lossy: Collection[str], contended: Collection[str]) -> Body:
         """Return the function for a node.
 
-        It returns what the body returns. It raises one of `UNCERTAIN` when V8 has to run the body,
-        and has changed nothing then.
+        If V8 has to run the body, the function undoes its changes and raises one of `UNCERTAIN`.
 
         Args:
-            ctx: The node's.
-            lossy: Keys of context values that are more in V8 than here.
-            contended: Keys of large context values that code in V8 keeps using.
+            ctx: The node's context.
+            lossy: Keys of context values that only V8 has exactly.
+            contended: Keys of large context values that code in V8 uses frequently.
         """
         stores = map(ctx.context, self.scopes)
         methods = (method for store in stores for method in (store.get, store.set))
@@ -142,12 +141,12 @@ class Translation(NamedTuple):
 
 
 class _Line(NamedTuple):
-    """A line of the function.
+    """A line of generated code.
 
     Attributes:
-        text: It.
-        gives_up: Whether it may give up.
-        undoes: Whether it notes how the next one is undone.
+        text: The source line.
+        gives_up: Whether it may fall back to V8.
+        undoes: Whether it records the undo step for the next line.
     """
 
     text: str
@@ -156,23 +155,23 @@ class _Line(NamedTuple):
 
 
 class _Statements:
-    """Reads the tokens of a body once and writes its lines, or raises `UnknownError`.
+    """A single-pass translator from tokens to Python. Raises `UnknownError` if unsupported.
 
     Attributes:
         scopes: The context stores that the body uses.
     """
 
     def __init__(self, found: list[Token], clocks: Collection[str]) -> None:
-        """Begin with the first token; ``clocks`` are names of the module ``perf_hooks``."""
+        """``clocks`` are the variables that hold the ``perf_hooks`` module."""
         self.scopes: set[Scope] = set()
         self._keys: set[str] = set()
-        self._reads: dict[str, None] = {}  # what reads each context value that was used so far
+        self._reads: dict[str, None] = {}  # getter calls for the context values used so far
         self._clocks = clocks
         self._tokens = found
         self._at = 0
         self._levels = 0
         self._temporaries = 0
-        self._variables: list[dict[str, bool]] = [{}]  # by block, and whether they may be set again
+        self._variables: list[dict[str, bool]] = [{}]  # per block: name -> is reassignable
         self._declared: set[str] = set()
         self._deleted: set[str] = set()
         self._lines: list[_Line] = []
@@ -181,7 +180,7 @@ class _Statements:
 
     @property
     def only_reads(self) -> bool:
-        """Whether it changes nothing: what it returns gets an id, so that has to be new."""
+        """Whether it changes nothing. The result gets an ID, so it must be a new object."""
         changes = any(line.undoes for line in self._lines)
         return self.is_whole and self._returns_new and not changes
 
@@ -201,7 +200,7 @@ class _Statements:
         return "\n".join([*begin, *(f" {line.text}" for line in lines), *end])
 
     def _needed(self) -> list[_Line]:
-        """Return the lines without those that undo something when nothing gives up after it."""
+        """Return the lines, omitting undo steps after which nothing can give up."""
         found: list[_Line] = []
         gives_up = False
         for line in reversed(self._lines):
@@ -215,7 +214,7 @@ class _Statements:
             self._lines.append(_Line(indent + line, gives_up="(" in _CERTAIN.sub("", line)))
 
     def _write_change(self, indent: str, line: str, undo: str) -> None:
-        """Write what changes something; ``undo`` is the call, and what it gets, that undoes it."""
+        """Emit a mutation. ``undo`` lists the function and arguments that revert it."""
         self._lines.append(_Line(f"{indent}changes.append(({undo}))", undoes=True))
         self._lines.append(_Line(indent + line))
 
@@ -273,7 +272,7 @@ class _Statements:
             self.is_whole = False
 
     def _skip(self) -> None:
-        """Step over the rest of a block, which is something else where a regular expression is."""
+        """Skip the rest of a block. Give up if it may contain a regular expression literal."""
         depth = 1
         while depth:
             before, token = self._tokens[self._at - 1], self._tokens[self._at]
@@ -318,7 +317,7 @@ class _Statements:
         self._end()
 
     def _change(self, indent: str) -> None:
-        """Write what sets a variable, a property or a context value, or adds to a list."""
+        """Translate an assignment to a variable, property or context value, or a push."""
         root = self._take("name")
         if root != "msg" and not self._is_variable(root):
             self._set_context(indent, root)
@@ -346,7 +345,7 @@ class _Statements:
         self._write_change(indent, f"{setter}({key!r}, value)", undo)
 
     def _set_property(self, indent: str, holder: str) -> None:
-        """Write what sets a property of something, or of what is in it."""
+        """Translate an assignment to a property, which may be nested."""
         name = self._name_of_property()
         while self._follows(".", "["):
             inner = (
@@ -374,11 +373,11 @@ class _Statements:
         return arguments[0]
 
     def _changed(self, now: str) -> str:
-        """Return what something becomes, given what it is now."""
+        """Return the new value of an assignment target whose current value is ``now``."""
         if self._next("="):
             return self._value()
         if not self._tokens[self._at].on_new_line and (sign := self._next("++", "--")):
-            return f"minus({now}, {'-1' if sign == '++' else '1'})"  # which makes numbers of texts
+            return f"minus({now}, {'-1' if sign == '++' else '1'})"  # this coerces strings
         sign = self._next("+=", "-=", "*=", "/=", "%=")
         if sign is None:
             raise UnknownError
@@ -387,7 +386,7 @@ class _Statements:
     # expressions
 
     def _next(self, *texts: str) -> str | None:
-        """Step over one of some signs or words; return it, None when another token follows."""
+        """Consume and return the next token if it is one of ``texts``, else return None."""
         token = self._tokens[self._at]
         if token.text not in texts or token.kind not in ("sign", "name"):
             return None
@@ -406,7 +405,7 @@ class _Statements:
         return token.text
 
     def _follows(self, *signs: str) -> bool:
-        """Tell whether one of some signs is next."""
+        """Return whether the next token is one of these punctuators."""
         token = self._tokens[self._at]
         return token.kind == "sign" and token.text in signs
 
@@ -467,7 +466,7 @@ class _Statements:
         return found
 
     def _called(self, table: dict[str, Callee], name: str, *given: str) -> Value:
-        """Return the call of something known."""
+        """Translate a call to a supported built-in."""
         callee = table.get(name)
         arguments = self._arguments()
         if callee is None or not callee.least <= len(arguments) <= callee.most:
@@ -513,7 +512,7 @@ class _Statements:
         raise UnknownError
 
     def _global(self, name: str) -> Value:
-        """Return the call of what is there without a declaration."""
+        """Translate a call that starts with a global name."""
         if name in CONTEXTS and name not in self._clocks:
             method, key = self._store(name, "get"), self._key()
             self._expect(")")
@@ -529,7 +528,7 @@ class _Statements:
         return Value("clock()")
 
     def _store(self, name: str, method: str) -> str:
-        """Return the method of a context store whose name was read, ready for its key."""
+        """Parse a context method call up to its key, and return the method's Python name."""
         scope: Scope = CONTEXTS[name]
         self._expect(".")
         if name == "context" and (other := self._next("flow", "global")):
@@ -541,7 +540,7 @@ class _Statements:
         return f"{method}_{scope}"
 
     def _key(self) -> str:
-        """Return the key of a context value that is a name, no path."""
+        """Parse a context key, which must be a plain name rather than a path."""
         key = self._take("text")
         if _KEY.match(key) is None:
             raise UnknownError
@@ -595,11 +594,11 @@ class _Statements:
 
 @lru_cache(4096)
 def translated(source: str, clocks: frozenset[str] = frozenset()) -> Translation | None:
-    """Return what does what a body does, None when only V8 can tell.
+    """Return the translation of a function body, or None if it is not supported.
 
     Args:
         source: The body.
-        clocks: The names under which it has the module ``perf_hooks``.
+        clocks: The variables that hold the ``perf_hooks`` module.
     """
     found = tokens(source) if len(source) <= _MOST_CHARACTERS else None
     signs = {token.text for token in found or () if token.kind == "sign"}
@@ -608,7 +607,7 @@ def translated(source: str, clocks: frozenset[str] = frozenset()) -> Translation
     made: dict[str, Any] = {}
     statements = _Statements(found, clocks)
     try:
-        exec(statements.source(), _NAMES, made)  # noqa: S102 - written here, but for names
+        exec(statements.source(), _NAMES, made)  # noqa: S102 - generated code
     except (UnknownError, SyntaxError, RecursionError, MemoryError):
         return None  # the last three: Python's compiler has limits
     if not statements.is_whole and _reaches_far(source, clocks):
@@ -618,7 +617,7 @@ def translated(source: str, clocks: frozenset[str] = frozenset()) -> Translation
 
 
 def _reaches_far(source: str, clocks: frozenset[str]) -> bool:
-    """Tell whether a block that is not known may change what the rest of the body means."""
+    """Return whether an untranslated block could change the meaning of the rest of the body."""
     assigned = names_without_declaration(source, set())
     return (
         _LATER.search(source) is not None
@@ -630,16 +629,13 @@ def _reaches_far(source: str, clocks: frozenset[str]) -> bool:
 _NAMES = OPERATORS | CALLED
 
 
-# The words and signs of JavaScript that can be translated.
-
-
 class Token(NamedTuple):
-    """A word or sign of a source.
+    """A JavaScript token.
 
     Attributes:
-        kind: What it is; the last one is ``end``.
-        text: It as it stands there; of a text what it says.
-        on_new_line: Whether a line ends before it, where a statement may end.
+        kind: The token type. The last token is ``end``.
+        text: The source text, or the decoded value of a string literal.
+        on_new_line: Whether a line break precedes it, which may end a statement.
     """
 
     kind: Kind
@@ -648,7 +644,7 @@ class Token(NamedTuple):
 
 
 def tokens(source: str) -> list[Token] | None:
-    """Return the tokens of a source, None when it has others than are known here.
+    """Tokenize source code. Return None if it has unsupported tokens.
 
     >>> [token.text for token in tokens("msg.a = 'b' // why") or ()]
     ['msg', '.', 'a', '=', 'b', '']
@@ -669,16 +665,16 @@ def tokens(source: str) -> list[Token] | None:
 
 
 class UnknownError(Exception):
-    """A body has something that is not translated."""
+    """The body uses a construct that cannot be translated."""
 
 
 class Value(NamedTuple):
-    """An expression in Python.
+    """A translated expression.
 
     Attributes:
-        code: It.
-        has_msg: The message itself is in it, so that it can only be returned.
-        is_bool: It is true or false.
+        code: The Python source.
+        has_msg: Whether it contains the message itself, and so can only be returned.
+        is_bool: Whether it is always a boolean.
     """
 
     code: str
@@ -686,18 +682,18 @@ class Value(NamedTuple):
     is_bool: bool = False
 
     def plain(self) -> str:
-        """Return the code of a value in which the message itself is not."""
+        """Return the code, or raise if the value contains the message itself."""
         if self.has_msg:
             raise UnknownError
         return self.code
 
     def test(self) -> str:
-        """Return the code of whether the value counts as true."""
+        """Return code that tests whether the value is truthy."""
         return self.plain() if self.is_bool else f"true({self.plain()})"
 
 
 def _checked(name: str) -> str:
-    """Return the name of a property that no object inherits, and that keeps its place in one."""
+    """Return a property name, or raise if it is inherited or numeric (which reorders keys)."""
     if name in _INHERITED or name.startswith("__") or name.isdigit():
         raise UnknownError
     return name

@@ -1,4 +1,4 @@
-"""TypeScript in function nodes: sucrase takes the types out, and every line stays where it was."""
+"""TypeScript: sucrase strips the types and preserves line numbers."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _POSITION = re.compile(r"(.*) \((\d+):\d+\)", re.DOTALL)
 
 
 def without_types(config: Function, service: FindService) -> Function:
-    """Return a node whose codes are JavaScript.
+    """Return a copy of the node with its TypeScript converted to JavaScript.
 
     Raises:
         ExpressionError: One does not parse; names the line.
@@ -32,7 +32,7 @@ def without_types(config: Function, service: FindService) -> Function:
 
 
 def script_findings(config: Function, service: FindService) -> Iterator[tuple[str, Exception]]:
-    """Yield the fields that keep JavaScript or TypeScript from starting, each with its error."""
+    """Yield (field, error) for each problem that prevents the code from starting."""
     codes = {}
     for name in CODES if config.language == "typescript" else ():
         try:
@@ -40,7 +40,7 @@ def script_findings(config: Function, service: FindService) -> Iterator[tuple[st
         except ExpressionError as error:
             codes[name] = ""
             yield name, error
-        except PlatformError:  # the node says so when it starts
+        except PlatformError:  # reported when the node starts
             return
     yield from findings(config.model_copy(update=codes) if codes else config, service)
 

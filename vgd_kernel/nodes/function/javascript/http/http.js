@@ -1,4 +1,4 @@
-// msg.req and msg.res of http in nodes as functions find them: what Express has besides properties.
+// The Express methods of msg.req and msg.res, for function nodes behind an http in node.
 
 const parts = globalThis.__parts;
 const header = function (name) {
@@ -13,7 +13,7 @@ const is = function (...kinds) {
     else if (wanted.endsWith('/*') && kind.startsWith(wanted.slice(0, -1))) return kind;
   return false;
 };
-// Returns what of a header such as Accept-Language is wanted most.
+// Returns a method that picks the preferred value of a header such as Accept-Language.
 const wanted = name =>
   function (...given) {
     const listed = String(
@@ -67,7 +67,7 @@ const RAW = [
   'write'
 ];
 
-// Returns what makes msg.res of the number that the host has for an open request, and the functions of msg.req.
+// Returns a factory that creates msg.res from the host's handle, and the methods of msg.req.
 parts.http = (HostObject, ask) => {
   function call(response, isWrapped, name, given) {
     const { value, error } = ask(

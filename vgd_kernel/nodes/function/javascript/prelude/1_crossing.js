@@ -1,13 +1,10 @@
-// What JavaScript function nodes find in their isolate or companion, and the border to the host.
-// Values cross as JSON text; what JSON lacks is {"$vgd": kind, ...}: b Buffer (hex), d Date (ms),
-// n number (text), h host object (number), o first and r further places of a shared object, e Error, q request,
-// i bigint (text), l function or symbol lent to the host (number), k object of another kind, such as a Map,
-// x function of another engine (number).
+// Serializes values as JSON between the engine (isolate or Node.js sidecar) and the Python host.
+// Values that JSON cannot express are {"$vgd": kind, ...}; see bridge.py for the kinds.
 
 const parts = globalThis.__parts;
 const { Buffer, isArrayBuffer, isBytes, isDate, isError, isOpaque } = parts;
 const { isPromise, isRegExp, isSet, modules: MODULES, tagOf, util } = parts;
-// What only Node.js has: code runs there between calls too, and asks for its context values.
+// Set only in Node.js, where code also runs between calls and requests its context values.
 const { companion } = __host;
 // Only where realms are emulated (services/javascript/realms.js).
 const { realms } = __host;
@@ -21,10 +18,10 @@ const isMap = value => parts.isMap(rawOf(value));
 
 const base64Of = bytes =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
-// A message of which only some properties are here: which ones (names, written, deletes), and its number there.
+// Marks a partially sent message: which properties it has, and its number in the host.
 const PART = Symbol('part'),
   TOKEN = Symbol('token');
-const requests = new WeakMap(); // requests of the host that came in, to their number
+const requests = new WeakMap(); // HTTP request to its handle in the host
 class HostObject {
   constructor(number) {
     Object.defineProperty(this, 'number', { value: number });
@@ -76,7 +73,7 @@ function simple(value, seen) {
     if (key === '$vgd' || value[key] === undefined || !simple(value[key], seen)) return false;
   return true;
 }
-// Tells whether JSON holds a message as it is, which has no container: no look for shared ones.
+// Returns whether a message has only JSON scalars, so it needs no check for shared objects.
 function flat(msg) {
   if (!isPlain(msg)) return false;
   for (const key in msg) {
@@ -115,7 +112,7 @@ function count(value, seen) {
   if (!before) for (const item of Object.values(container(value))) count(item, seen);
   return seen;
 }
-// Functions, symbols and classes stay here: the host has a number for each, and says when it has let go of it.
+// Functions, symbols and classes stay here. The host has a handle for each, and releases it.
 const lent = new Map();
 let lastLent = 0;
 const lend = value => {
@@ -155,7 +152,8 @@ const kindOf = value =>
           : Array.isArray(value) || isPlain(value)
             ? null
             : 'instance';
-// An object that is more than its properties: what it holds (h), its class (c, i) or, where that cannot be copied, itself (w, i).
+// Packs a special object: its contents (h), and its class (c, i) or, if it cannot be copied, a
+// handle to the object itself (w, i).
 function special(value, kind, seen, ids) {
   const out = { $vgd: 'k', k: kind },
     inner = item => (item === undefined ? { $vgd: 'u' } : packed(item, seen, ids));
@@ -200,7 +198,7 @@ function specialBack(given, known) {
   else if (kind === 'set') for (const item of held) made.add(inner(item));
   return Object.assign(made, inner(given.v ?? {}));
 }
-// The data in what an error has of its own: sockets and the like, which some hold, stay here.
+// Returns the plain data in an error's properties, omitting objects such as sockets.
 function dataOf(value, levels = 5) {
   if (plain(value)) return value;
   if (!levels || typeof value !== 'object') return undefined;
@@ -271,7 +269,7 @@ function packed(value, seen, ids) {
   }
   return shared ? { $vgd: 'o', i: ids.get(value), v: out } : out;
 }
-// What came of a request whose other properties stay there, as text, by the object that stands for it.
+// The original JSON of each partially sent request, for detecting changes.
 const narrowed = new WeakMap();
 const unchanged = (request, out) =>
   !Object.values(request).some(
@@ -279,7 +277,7 @@ const unchanged = (request, out) =>
   ) &&
   simple(request, new Set()) &&
   narrowed.get(request) === JSON.stringify(request);
-// What of a message in part may differ from what the host has, and what is no more.
+// Return the properties of a partial message that may have changed, and those that were deleted.
 function changed(msg) {
   const { names, written } = msg[PART];
   const out = {};
@@ -300,7 +298,7 @@ function gone(msg) {
 }
 const pack = value =>
   simple(value, new Set()) ? value : packed(value, count(value, new Map()), new Map());
-// The same in the types that the host keeps: a Map is an object, a function nothing.
+// Like pack, but reduced to the host's types: a Map becomes an object, and functions are dropped.
 const plainly = value =>
   simple(value, new Set())
     ? value

@@ -1,5 +1,5 @@
-// What an editor is sent for a value: a text and its format, long ones cut.
-// Source: Node-RED, `encodeObject` in util/lib/util.js, and its package json-stringify-safe.
+// RED.util.encodeObject: formats a value for the debug panel, truncating long ones. Source:
+// Node-RED, `encodeObject` in util/lib/util.js, and its package json-stringify-safe.
 
 const LONGEST = 1000;
 const className = value => (value?.constructor ? value.constructor.name : '');
@@ -23,7 +23,7 @@ const markedMap = (value, most) =>
   marked('map', Object.fromEntries(Array.from(value.entries()).slice(0, most)), value.size);
 const cut = (text, most) => (text.length > most ? text.slice(0, most) + '...' : text);
 
-// Marks a value that stands inside of others, where JSON has no form for it.
+// Encodes a nested value that JSON cannot express.
 function shownInside(key, value, most) {
   if (key === '_req' || key === '_res') return marked('internal');
   if (isAnyError(value)) return markedError(value);
@@ -63,7 +63,7 @@ function shownInside(key, value, most) {
   }
   return value;
 }
-// JSON of a value; what contains itself is named by the way to it.
+// Returns a value as JSON, with each circular reference replaced by its path.
 function jsonOf(root, most) {
   const holders = [],
     keys = [];

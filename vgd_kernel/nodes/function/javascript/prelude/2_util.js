@@ -86,7 +86,7 @@ function keysOf(path, msg) {
         let key;
         try {
           key = msg ? get(msg, stripped(inner)) : keysOf(inner);
-        } catch {} // told with what is not there
+        } catch {} // reported below as an invalid expression
         if (key === undefined) throw invalid('Invalid expression started at position ' + (at + 1));
         keys.push(key);
         inside = false;
@@ -155,7 +155,7 @@ function equal(a, b) {
 const generateId = () =>
   [0, 0].map(() => (2 ** 32 + Math.floor(Math.random() * 2 ** 32)).toString(16).slice(1)).join('');
 const stripped = path => path.replace(/^msg\./, '');
-// A path with the values that it names by `msg` in their places, as a text: a["b"][0].
+// Formats resolved keys as a path: a["b"][0].
 const asText = ([first, ...rest]) =>
   first +
   rest
@@ -167,7 +167,7 @@ function contextValue(value, type, node, msg, done) {
   const path = /\[msg/.test(key) ? asText(keysOf(key, msg)) : key;
   return node.context()[type].get(path, store, done);
 }
-// A variable of the process, or what Node-RED calls a node; the node has no flow here.
+// Looks up an NR_NODE_* property or a process environment variable. Flow variables do not apply.
 const OWN = { NR_NODE_NAME: 'name', NR_NODE_ID: 'id', NR_NODE_PATH: '_path' };
 const settingOf = (node, name) =>
   node && Object.hasOwn(OWN, name) ? node[OWN[name]] : processEnvironment()[name];
@@ -226,7 +226,7 @@ const parseContextStore = key => {
   const found = /^#:\((\S+?)\)::(.*)$/.exec(key);
   return found ? { store: found[1], key: found[2] } : { key };
 };
-// What of RED.util asks the host for the node that uses it.
+// The functions of RED.util that call the host on behalf of a node.
 function utilOf(self) {
   const prepareJSONataExpression = text => {
     const source = String(text),
@@ -239,7 +239,7 @@ function utilOf(self) {
       assign: (name, value) => (known[name] = value),
       evaluate: (input, more) =>
         /\$(?:flow|global)Context\s*\(/.test(source)
-          ? Promise.reject(new TypeError('expr._node.context is not a function')) // as there
+          ? Promise.reject(new TypeError('expr._node.context is not a function')) // as in Node-RED
           : ask(self, 'j', source, pack(input), pack({ ...known, ...more })).then(
               ({ value }) => value
             )
@@ -295,14 +295,14 @@ const redUtil = {
   parseContextStore
 };
 if (!companion) MODULES.perf_hooks = { performance: { timeOrigin: Date.now(), now: __host.clock } };
-// Asks the host in the middle of a call.
+// Makes a synchronous call to the host.
 function askHost(kind, ...args) {
   const { value, error } = receive(__host.ask(JSON.stringify([kind, plainly(args)])));
   if (error) throw new Error(error);
   return value;
 }
 
-// The environment of the process; in the companion, packages may add to it.
+// The process environment. In the sidecar, packages may add to it.
 let environment_ = parts.environment;
 const processEnvironment = () => (environment_ ??= askHost('environment'));
 

@@ -1,9 +1,9 @@
-// Messages that wait, what came of them, and what the host is told.
+// The engine's message queue, and the effects that it reports to the host.
 
 const nodes = new Map();
 let ops = [],
   written = [];
-// What one message caused is written down before the next one runs: both may share objects.
+// Serializes one message's effects before the next message runs, because they may share objects.
 const write = () => {
   if (!ops.length) return;
   for (const op of ops)
@@ -18,7 +18,7 @@ const write = () => {
       const msgs = op[2];
       for (let i = 0; i < msgs.length; i++) if (!flat(msgs[i])) msgs[i] = pack(msgs[i]);
     }
-  // What is too long to be one text leaves in pieces, or not at all.
+  // If the effects exceed the maximum string length, serialize them one by one.
   const all = ops;
   ops = [];
   try {
@@ -51,7 +51,7 @@ function texts(all) {
     const [key, kind, token, result, then] = all[i];
     if (kind !== 's' || then === null) continue;
     upTo(i);
-    // Sent without a copy over several wires: when it was not changed since, the host makes the copies.
+    // Sent uncloned over several wires. If it is still unchanged, the host makes the clones.
     const now = JSON.stringify(result),
       before = typeof then === 'string' ? then : JSON.stringify(then);
     const same = now === before && result.length === 1 && result[0]?.length === 1;
@@ -65,14 +65,14 @@ function texts(all) {
   return out;
 }
 const moved = new Set();
-// Messages for nodes of this isolate, in order; those of a run of function nodes never leave it.
+// The queue for this isolate's nodes. Messages between chained functions never leave the isolate.
 const SLICE_MS = 8;
 let waiting = [],
   promised = false,
-  alone = false, // others wait outside: what is sent must queue behind them
-  isStepping = false, // the companion works on the messages of a call
+  alone = false, // the host has queued messages, which must go first
+  isStepping = false, // the sidecar is handling a call's messages
   running = null;
-let head = 0; // no finally here: it does not run when the host ends what runs
+let head = 0; // not reset in a finally, which is skipped when the host terminates the script
 const forget = () => {
   waiting = head < waiting.length ? waiting.slice(head) : [];
   head = 0;
@@ -91,9 +91,9 @@ function work() {
 let timers = 0;
 const calls = new Map(),
   links = new Map();
-// What of a node its code at start and stop has.
+// The part of the node API that On Start and On Stop code gets.
 const outside = ({ on, linkcall, ...node }) => node;
-// Asks the host for something that takes a while.
+// Makes an asynchronous call to the host.
 function ask(self, kind, ...rest) {
   const id = ++timers;
   const answered = new Promise((resolve, reject) => {
@@ -102,7 +102,7 @@ function ask(self, kind, ...rest) {
   report(self, kind, id, ...rest);
   return answered;
 }
-// Other nodes hear of it; what follows must not overtake them.
+// Reports an effect that triggers other nodes, so later messages must not overtake it.
 function report(self, ...op) {
   alone = true;
   self.op(...op);
@@ -120,7 +120,7 @@ const extras = error => ({
   ...(Object.hasOwn(error, 'code') ? { code: error.code } : {}),
   ...(Object.hasOwn(error, 'cause') ? { cause: pack(error.cause) } : {})
 });
-// What the host is told of something thrown; an Error is also left in the message.
+// Describes a thrown value for the host. An Error is also stored in msg.error.
 function failure(error, msg) {
   if (
     isError(error) ||
@@ -128,7 +128,7 @@ function failure(error, msg) {
   ) {
     companion?.explain?.(error);
     const line = lineOf(error);
-    // Named where it was thrown by the body itself, before the first await.
+    // Add the position if the body itself threw it, before the first await.
     const calls =
       error.name === 'ReferenceError'
         ? (error.stack ?? '').split('\n').filter(line => /^\s+at (?!.*\bnode:)/.test(line))
@@ -207,16 +207,16 @@ function results(self, token, msgid, msgs, copy, live = false) {
     waiting.push({ self: self.next, msg: first[0], token: -1 });
     return;
   }
-  alone = true; // what follows must not overtake it
+  alone = true; // later messages must not overtake it
   companion?.stir();
   if (count === 1 && list.length === 1 && !(live && self.spec.several)) {
-    // The usual case: messages for output 0 alone, written down when their handler has returned.
+    // The usual case: messages for output 0 only, serialized after their handler returns.
     const last = ops.at(-1),
       kind = first[0][TOKEN] === undefined ? 'm' : 'M';
     if (last !== undefined && last[1] === kind && last[0] === self.key) last[2].push(first[0]);
     else ops.push([self.key, kind, [first[0]]]);
   } else {
-    // The code may change later what it sends without a copy; the text of now is its cheapest copy.
+    // The code may later modify an uncloned message. Its current JSON is the cheapest snapshot.
     const held = pack(list),
       copied = live && self.spec.several;
     self.op(

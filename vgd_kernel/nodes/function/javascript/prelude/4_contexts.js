@@ -1,4 +1,4 @@
-// Contexts as the code sees them.
+// The context, flow and global objects of user code.
 
 // Default values of the global context that code has received. One that it changes is stored.
 const usedSeeds = new Map();
@@ -147,7 +147,7 @@ function store(self, scope) {
       if (done)
         committed.then(done, done).catch(error => report(self, 'e', null, failure(error), {}));
       else {
-        committed.catch(() => {}); // who does not wait reads of it in the log
+        committed.catch(() => {}); // the host logs the failure if nothing awaits it
         return committed;
       }
     },
@@ -169,7 +169,8 @@ function store(self, scope) {
   };
 }
 
-// What code writes upon `context.flow` and `context.global` themselves, as old flows do, is there for all nodes.
+// Properties that old flows set directly on `context.flow` and `context.global` are shared by all
+// nodes.
 const properties = new Map();
 function withProperties(scope, methods, seed) {
   const given = properties.get(scope) ?? {};

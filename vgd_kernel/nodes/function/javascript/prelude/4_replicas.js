@@ -1,5 +1,5 @@
-// The context values that this engine has, and what the host learns of them; see mirror.py.
-// A place is one scope of one store; a slot describes one top-level value of a place.
+// This engine's replicas of context values, and their change reports to the host; see mirror.py. A
+// place is one scope of one store; a slot describes one top-level value of a place.
 
 const LARGE = 200; // as in replicas.py
 const USED = 1,
@@ -30,7 +30,7 @@ const lossOf = value => (isMap(value) || isSet(value) ? 'collection' : loses(val
 
 function placeOf([number, mayLead]) {
   if (!places.has(number))
-    // An isolate that cannot ask its host is given up when a promise loops.
+    // An engine that is discarded when a promise loops must not hold the only copy.
     places.set(number, { number, mayLead: mayLead && !mayBeLost, values: {}, slots: new Map() });
   return places.get(number);
 }
@@ -165,7 +165,7 @@ function reportSlot(slot, changes) {
     tell(slot.use >= SET ? 'set' : 'changed', text, lossOf(value));
   agree(slot, text);
 }
-// Returns what the host has to learn of the values that this turn used.
+// Returns the changes to the values that this turn used.
 function takeChanges() {
   const changes = [];
   storeChangedSeeds();
@@ -187,8 +187,8 @@ function takeChanges() {
   usedSlots = new Set();
   return changes;
 }
-// In the companion, changes do not wait among the effects: the host must have them before it
-// answers the next question.
+// The sidecar sends changes immediately instead of with the effects, because the host must have
+// them before it answers the next request.
 function storeChanges() {
   const changes = usedSlots.size || usedSeeds.size || watched.size ? takeChanges() : [];
   turnStart = lastSlotCount;
@@ -196,7 +196,7 @@ function storeChanges() {
   if (companion) companion.tell(JSON.stringify(['changes', [changes]]));
   else written.unshift(JSON.stringify(['', 'c', changes]));
 }
-// In the companion each node asks for updates, once in a call or callback.
+// In the sidecar, each node requests updates once per call or callback.
 function refresh(self) {
   if (!companion?.lacksContexts(self)) return;
   const open = [...usedSlots].map(slot => [slot, slot.journal && [...slot.journal.visits]]);
@@ -336,7 +336,7 @@ function applyUpdate(number, key, kind, content, isFaithful, isPatchable) {
   const value = receive(content),
     text = crossing(value),
     old = valueIn(slot);
-  // A Map stays a Map for as long as the host has what it made of it.
+  // Keep a Map while the host's value still equals its serialized form.
   const known = slot.use ? null : slot.text;
   if (plain(old) || (known ?? crossing(old)) !== text || !loses(old)) place.values[key] = value;
   slot.isPatchable = isPatchable;

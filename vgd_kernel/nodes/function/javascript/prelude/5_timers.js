@@ -1,4 +1,4 @@
-// Timers of functions: they are the host's, and go by the clock of the run.
+// Timers for function nodes. The host schedules them on the run's clock.
 
 function timer(self, call, delay, args, repeat) {
   const id = ++timers,
@@ -58,7 +58,7 @@ class Timeout {
     return this.#id;
   }
 }
-// A number cancels only a timer that somebody has asked for its number.
+// A numeric ID cancels a timer only if that timer was converted to a number before.
 const cancel = timer => {
   const own = timer instanceof Timeout,
     id = Number(timer),
@@ -68,7 +68,7 @@ const cancel = timer => {
     call.self.op('x', id);
   }
 };
-// Node.js's functions of timers.
+// The Node.js timer functions.
 const promised_ = util.promisify.custom;
 function timersOf(self) {
   const later = (call, delay, ...args) => timer(self, call, delay, args, false);

@@ -1,4 +1,5 @@
-// The nodes of an isolate, and the entry of the host.
+// Defines function nodes in the engine, and dispatches the host's requests. Node-RED gives each
+// function node separate globals. Nodes that cannot observe this share a realm.
 
 // Node-RED gives each function node globals of its own. Where nobody can see that, they share some.
 let sharedRealm = null;
@@ -21,7 +22,7 @@ function outcomeOf(work) {
     return JSON.stringify({ error: String(error?.message ?? error) });
   }
 }
-// For the modules of an isolate, which all functions share: they act for the one that is running.
+// All functions share an isolate's modules, which act for the function that is running.
 const current = () => running?.self ?? [...nodes.values()].at(-1);
 parts.nextTurn = call => timer(current(), call, 0, [], false);
 parts.unheard = error => report(current(), 'e', null, failure(error), {});
@@ -119,7 +120,7 @@ const vgd = (globalThis.__vgd = {
           if (spec.envKnown && !String(name).startsWith('$parent.')) return environment_?.[name];
           self.env[name] = askHost('env', key, String(name));
         }
-        return self.env[name] ?? environment_?.[name]; // what a package has set there
+        return self.env[name] ?? environment_?.[name]; // a package may have set it
       }
     };
     const ownTimers = timersOf(self),
@@ -166,7 +167,7 @@ const vgd = (globalThis.__vgd = {
     if (given.contexts) applyUpdates(JSON.parse(given.contexts));
     if (given.rest) {
       const culprit = running?.self ?? nodes.get(key);
-      // The host ended what ran: that message failed, the others go on.
+      // The host terminated the script: the current message fails, and the others continue.
       if (running) {
         if (given.heavy) {
           ops = [];

@@ -1,4 +1,4 @@
-// How a node runs, starts and closes, and what is told at the end of a turn.
+// Runs a node's On Message, On Start and On Stop code, and collects the effects of a turn.
 
 function raise(error) {
   throw error;
@@ -20,7 +20,7 @@ Object.assign(vgd, {
       trace: base.trace,
       on: base.on,
       status: base.status,
-      // Of several messages Node-RED clones all but the first while it sends: what the code changes later is not in them.
+      // Node-RED clones all but the first message while sending, so they miss later changes.
       send(msgs, copy) {
         results(
           self,
@@ -43,7 +43,7 @@ Object.assign(vgd, {
       linkcall: base.linkcall
     };
     const end = self.spec.heard && !self.spec.ownDone;
-    // Who called a flow (link call) knows its message again: it has to stay the same one.
+    // A link call recognizes its message by identity, so the same object must be returned.
     const comesBack = value =>
       value === msg && token >= 0 && msg._linkSource !== undefined && msg[TOKEN] === undefined;
     const finish = value => {
@@ -72,7 +72,7 @@ Object.assign(vgd, {
       fail(error);
     }
   },
-  // Runs messages whose turn has not come; returns what came of each by itself.
+  // Runs messages speculatively, and returns the effects of each separately.
   ahead(self, { parts, first }) {
     const end = Date.now() + SLICE_MS,
       found = [];
@@ -169,12 +169,12 @@ __host.enter = given => {
   const text = String(given);
   return text[0] === '{' ? vgd.enter(receive(text)) : answerRequest(text);
 };
-// In the companion, `key` is the node whose callback has run.
+// In the sidecar, `key` is the node whose callback has run.
 __host.settle = key => {
   if (nodes.has(key)) useRecent(nodes.get(key));
   return vgd.drain();
 };
-// Where TypeScript threw, as its author counts lines; the three codes stand in one script.
+// Maps an error to its line in the user's TypeScript. All three code fields are in one script.
 function lineOf(error) {
   const [, key, place] = /\btypescript-(\w+):(\d+):/.exec(error?.stack) ?? [];
   let line = place - 1;

@@ -1,5 +1,5 @@
-// In the companion a call goes on step by step: after each message Node.js lets promises and ticks
-// settle, as it does between two messages in Node-RED.
+// The Node.js sidecar handles a call one message at a time, and lets promises and ticks settle in
+// between, as Node-RED does.
 
 let stepsEnd = 0;
 if (companion) {
@@ -22,7 +22,8 @@ if (companion) {
     else vgd.run(self, token, msg);
     return '';
   };
-  // Reports an error that no code heard of, which would end Node.js; tells whether there is a node.
+  // Reports an uncaught error, which would otherwise crash Node.js. Returns whether there is a
+  // node.
   __host.unheard = (error, key) => {
     const self = nodes.get(key) ?? [...nodes.values()].at(-1);
     if (self) report(self, 'e', null, failure(error), {});
