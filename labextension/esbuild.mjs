@@ -1,16 +1,15 @@
-// Bundles the notebook widget: a small loader, the canvas that it asks the kernel for (one ES module
-// and one style sheet, React and Yjs inside), and `extras.js`, which the canvas asks for when a part
-// of it is first used.
+// Bundles the notebook widget: a small loader, the canvas that it requests from the kernel (one ES
+// module with React and Yjs, and one style sheet), and `extras.js`, which the canvas loads lazily.
 import { readdir, readFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import * as esbuild from 'esbuild';
 
-/** Every instance of the widget has the loader in its state; the others go once a page. */
+/** The loader is in every widget's state; the other bundles are sent once per page. */
 const LIMITS_BYTES = { 'loader.js': 3_000, 'widget.js': 320_000, 'extras.js': 300_000 };
 
 /**
- * Yjs says on the console when a page has it twice, as JupyterLab's page then has. It warns of types
- * that pass from one copy to the other; the widget's never leave it.
+ * Silences Yjs's warning about being loaded twice, as it is in JupyterLab. The warning is about
+ * types that pass between the two copies, and the widget's types never do.
  */
 const ownYjs = {
   name: 'own-yjs',
@@ -22,7 +21,7 @@ const ownYjs = {
   }
 };
 
-/** The canvas animates numbers alone, so what d3 knows of colours (4 kB) stays at home. */
+/** Stubs out d3-color (4 kB), because the canvas only animates numbers. */
 const noColours = {
   name: 'no-colours',
   setup(build) {
@@ -34,7 +33,7 @@ const noColours = {
   }
 };
 
-/** Parts of React Flow that nobody uses (its map, its background: 3 kB) stay at home, too. */
+/** Lets tree shaking remove unused parts of React Flow (minimap and background, 3 kB). */
 const usedParts = {
   name: 'used-parts',
   setup(build) {
@@ -50,7 +49,7 @@ const usedParts = {
   }
 };
 
-/** Each `features/NAME/widget/BUNDLE.tsx` is a bundle of its own. */
+/** Each `features/NAME/widget/BUNDLE.tsx` is a separate bundle. */
 const featureBundles = (await readdir('labextension/src/features', { recursive: true })).flatMap(
   path => {
     const [, name] = /^[^\\/]+[\\/]widget[\\/]([^\\/]+)\.tsx$/.exec(path) ?? [];

@@ -1,6 +1,5 @@
-// Writes `src/generated`, which git ignores: the lists of what the folders in `src/features` provide,
-// and the types of the REST API.
-// A feature is found by its file names, so adding one edits nothing outside its folder.
+// Generates `src/generated` (ignored by git): the lists of features and the REST API types.
+// Features are discovered by file name, so adding one changes nothing outside its folder.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import yaml from 'js-yaml';
 import { compile } from 'json-schema-to-typescript';

@@ -11,7 +11,7 @@ const ENTRY_POINTS = ['extras/index', 'widget/index', 'lab/index'];
 
 const RELATIVE_IMPORT = /\b(?:from|import)\s*\(?\s*'(\.[^']*)\.js'/g;
 
-/** Returns the violations in sources, which are given by their path below `src`. */
+/** Returns the rule violations in `sources`, which are keyed by their path relative to `src`. */
 export function violations(sources) {
   const modules = new Map(
     Object.entries(sources).map(([path, text]) => [

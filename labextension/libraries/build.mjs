@@ -1,5 +1,5 @@
-// Bundles the libraries that run in V8 isolates (`vgd_kernel/services/javascript`), so that flows need no
-// Node.js for them. Each file beside this one becomes a script, with the licences of what is in it.
+// Bundles the libraries that run in V8 isolates (`vgd_kernel/services/javascript`), so that flows
+// do not need Node.js. Each sibling file becomes a script, with the licenses of its packages.
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import * as esbuild from 'esbuild';
@@ -7,7 +7,7 @@ import * as esbuild from 'esbuild';
 const SOURCES = 'labextension/libraries';
 const BUNDLES = 'vgd_kernel/services/javascript/bundles';
 
-/** Returns name, version and licence text of the package in a folder. */
+/** Returns the name, version and license text of the package in a folder. */
 async function licenceOf(folder) {
   const { name, version } = JSON.parse(await readFile(`${folder}/package.json`, 'utf-8'));
   const file = (await readdir(folder)).find(each => /^licen[cs]e/i.test(each));

@@ -1,9 +1,9 @@
-// jsonata.js as the entry of an isolate, for `vgd_kernel/model/js/jsonata_reference.py`.
+// Runs jsonata.js in an isolate, for `vgd_kernel/model/js/jsonata_reference.py`.
 import jsonata from 'jsonata';
 
 const host = globalThis.__host;
 const MAX_CACHED = 1000;
-const NUMBER = '\ue000number'; // marks those that JSON lacks
+const NUMBER = '\ue000number'; // tags NaN and Infinity, which JSON lacks
 
 const revived = (_, value) => (value?.[NUMBER] ? Number(value[NUMBER]) : value);
 const parse = text => JSON.parse(text, text.includes('\\ue000number') ? revived : undefined);

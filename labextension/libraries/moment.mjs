@@ -1,9 +1,9 @@
-// moment with its zones and languages, for `vgd_kernel/model/js/moments.py`. Nothing is kept between
-// calls: a moment travels as `{moment: state}`, any other value as `{value}`, undefined as `{}`.
+// Exposes moment with its time zones and locales to `vgd_kernel/model/js/moments.py`. Calls are
+// stateless: a moment is sent as `{moment: state}`, another value as `{value}`, undefined as `{}`.
 import moment from 'moment-timezone';
 import 'moment/min/locales.js';
 
-moment.locale('en'); // loading a language chooses it
+moment.locale('en'); // loading a locale also selects it
 moment.suppressDeprecationWarnings = true;
 
 const stateOf = each => ({
@@ -27,8 +27,8 @@ function packed(value) {
 }
 
 /**
- * Calls a method of the first argument, or `moment` itself when no method is named. Returns the result
- * (null when it is the moment itself) and what has become of that moment.
+ * Calls a method of the first argument, or `moment` itself if `method` is null. Returns the result
+ * (null if it is the receiver) and the receiver's new state.
  */
 globalThis.libraries.moment = (nowMs, method, ...given) => {
   moment.now = () => nowMs;

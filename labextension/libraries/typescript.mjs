@@ -1,6 +1,6 @@
-// sucrase, for `vgd_kernel/nodes/function/_javascript/typescript.py`. It keeps every line where it was.
+// Exposes sucrase to `vgd_kernel/nodes/function/_javascript/typescript.py`. It preserves lines.
 
-// Its source maps ask for a TextDecoder when they are loaded, and do without one.
+// Its source map code looks for a TextDecoder on load, but works without one.
 globalThis['__parts'] ??= { util: {} };
 const { transform } = require('sucrase');
 

@@ -1,5 +1,5 @@
-// `URL` and `URLSearchParams` for function nodes in an isolate, with the error and the looks that they
-// have in Node.js.
+// `URL` and `URLSearchParams` for function nodes in an isolate, with the same errors and `inspect`
+// output as in Node.js.
 import * as standard from 'whatwg-url';
 
 const { URLSearchParams } = standard;

@@ -1,4 +1,4 @@
-// js-yaml, for `vgd_kernel/model/js/yaml_text.py`.
+// Exposes js-yaml to `vgd_kernel/model/js/yaml_text.py`.
 import { load } from 'js-yaml';
 
 const isScalar = value =>
@@ -7,7 +7,7 @@ const isScalar = value =>
   typeof value === 'boolean' ||
   (typeof value === 'number' && Math.abs(value) < 2 ** 53);
 
-/** Tells whether JSON holds a value: no date, no bytes, and nothing that an alias repeats. */
+/** Whether JSON can represent a value: it has no dates, bytes or aliases. */
 function isTree(value, seen) {
   if (isScalar(value)) return true;
   if (typeof value !== 'object' || value instanceof Date || value instanceof Uint8Array)
@@ -15,7 +15,7 @@ function isTree(value, seen) {
   return !seen.has(value) && seen.add(value) && Object.values(value).every(v => isTree(v, seen));
 }
 
-/** Returns a value in which all but scalars are `[kind, content]`; an alias counts containers. */
+/** Encodes every non-scalar as `[kind, content]`. An alias is the index of its container. */
 function tagged(value, numbers) {
   if (isScalar(value)) return value;
   if (value === undefined) return ['undefined', null];

@@ -29,7 +29,7 @@ import { look } from './theme.js';
 
 export function codeEditor(parent: HTMLElement, options: CodeOptions): CodeEditor {
   const language = new Compartment();
-  let quiet = false; // the text is set from outside
+  let quiet = false; // true during setText
   const view: EditorView = new EditorView({
     parent,
     state: EditorState.create({
@@ -47,7 +47,7 @@ export function codeEditor(parent: HTMLElement, options: CodeOptions): CodeEdito
       ]
     })
   });
-  // Escape closes what is open here, and not the form around it
+  // Escape closes the editor's popups, not the surrounding form
   view.dom.addEventListener('keydown', event => {
     if (event.key === 'Escape') event.stopPropagation();
   });
@@ -104,13 +104,13 @@ function basics(): Extension {
       ...historyKeymap,
       ...foldKeymap,
       ...lintKeymap,
-      ...defaultKeymap.filter(({ key }) => key !== 'Mod-Enter'), // Done of the form
+      ...defaultKeymap.filter(({ key }) => key !== 'Mod-Enter'), // submits the form
       indentWithTab
     ])
   ];
 }
 
-/** Tab and Enter take a completion; a text of several lines is not taken. */
+/** Extensions for a one-line editor: Tab and Enter accept a completion; newlines are rejected. */
 function lineBasics(): Extension {
   return [
     EditorState.transactionFilter.of(change => (change.newDoc.lines > 1 ? [] : change)),
@@ -136,7 +136,7 @@ function attributes(options: CodeOptions): Record<string, string> {
   };
 }
 
-/** What the form knows of messages and the API comes before what the language itself offers. */
+/** Ranks the form's completions (message fields and the API) above the language's. */
 function completing({ complete, isLine }: CodeOptions): Extension {
   const known = (context: CompletionContext): CompletionResult | null => {
     const before = context.state.sliceDoc(Math.max(0, context.pos - 2000), context.pos);
@@ -151,7 +151,7 @@ function completing({ complete, isLine }: CodeOptions): Extension {
         type: kind,
         ...(detail ? { detail } : {}),
         ...(info ? { info } : {}),
-        boost: Math.max(1, 99 - at) // in the order that they came
+        boost: Math.max(1, 99 - at) // preserves their order
       })),
       validFor: isLine ? /^\w+$/ : /^[\w$-]*$/
     };

@@ -19,7 +19,7 @@ export async function addFiles(
 ): Promise<void> {
   const { live, palette, host, locked, actions } = scope();
   if (locked) {
-    actions.change(() => undefined); // says why
+    actions.change(() => undefined); // shows why the flow is locked
     return;
   }
   if (!(host.capabilities.files ?? host.capabilities.run)) {

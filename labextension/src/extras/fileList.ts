@@ -1,4 +1,4 @@
-/** The list that Browse opens: the folders and files of the kernel, to choose one. */
+/** The file picker that Browse opens: lists the kernel's folders and files. */
 
 import type { FileListOptions } from '../canvas/extras.js';
 import { isObject, textOf } from '../model/entry.js';
@@ -27,7 +27,7 @@ export function fileList(parent: HTMLElement, options: FileListOptions): void {
   here.style.display = 'none';
   parent.replaceChildren(header, list, note, here);
 
-  /** What can be chosen besides an entry: the folder itself, or a new file in it. */
+  /** The path to pick if no entry is clicked: the folder itself, or a new file in it. */
   function ownPath(): string {
     if (browse.picks !== 'new') return browse.picks === 'file' ? '' : shown.folder;
     const name = search.value.trim() || (value.split('/').at(-1) ?? '');

@@ -1,4 +1,4 @@
-/** The heavy parts of the editor, as one module that a host loads when they are first used. */
+/** The lazily loaded bundle with the large parts of the editor. */
 
 import type { Extras } from '../canvas/extras.js';
 import { arrange } from '../model/layout.js';

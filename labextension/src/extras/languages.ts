@@ -27,7 +27,7 @@ const LANGUAGES: Readonly<Record<string, () => Extension>> = {
   yaml
 };
 
-/** Node-RED's names and ours; what is not known is plain text. */
+/** Accepts Node-RED's language names and ours. An unknown language is plain text. */
 export function languageOf(name: string): Extension {
   const unit = indentUnit.of(name === 'python' ? '    ' : '  ');
   return [LANGUAGES[name]?.() ?? [], unit];

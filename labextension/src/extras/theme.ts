@@ -1,4 +1,4 @@
-/** The look of a code editor: JupyterLab's colours and fonts, with others where they are absent. */
+/** The code editor's theme: JupyterLab's colors and fonts, with fallbacks. */
 
 import { HighlightStyle, syntaxHighlighting } from '@codemirror/language';
 import type { Extension } from '@codemirror/state';

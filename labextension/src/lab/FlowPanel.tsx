@@ -1,4 +1,4 @@
-/** The content of a flow document: the canvas, once the file is read. */
+/** The content widget of a flow document, which renders the canvas once the file is loaded. */
 
 import { ReactWidget, type IThemeManager } from '@jupyterlab/apputils';
 import { PathExt } from '@jupyterlab/coreutils';
@@ -42,7 +42,7 @@ export interface PanelOptions {
   schedule(path: string): void;
 }
 
-/** The others see a pointer move 20 times a second. */
+/** Throttles cursor updates to collaborators to 20 per second. */
 const TELLING_MS = 50;
 
 const EMPTY: Palette = new Map();
@@ -53,7 +53,7 @@ export class FlowPanel extends ReactWidget {
   private readonly presence: SharedPresence;
   private path: string;
   private readonly live = new Live(calmSchedule());
-  /** The commands of the editor, while it is drawn. */
+  /** The editor's commands, while it is mounted. */
   commands: CommandRunner | null = null;
   /** The name of the starter that is to fill this empty document. */
   starter = '';
@@ -121,7 +121,7 @@ export class FlowPanel extends ReactWidget {
 
   protected override onActivateRequest(): void {
     const editor = this.node.querySelector<HTMLElement>('.vgd-editor');
-    // a command of JupyterLab's palette may have opened something that has the focus
+    // a palette command may have opened something that has the focus
     if (!editor?.contains(document.activeElement)) editor?.focus({ preventScroll: true });
   }
 

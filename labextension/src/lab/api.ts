@@ -1,4 +1,4 @@
-/** The server extension's REST interface, `/vgd/api`; answers are checked where they are used. */
+/** The client for the server extension's REST API, `/vgd/api`. Callers validate the responses. */
 
 import { URLExt } from '@jupyterlab/coreutils';
 import { ServerConnection } from '@jupyterlab/services';
@@ -18,17 +18,17 @@ export class ApiError extends Error {
   }
 }
 
-/** A list stands for its name once with each of its values. */
+/** An array repeats its parameter once per value. */
 export type Query = Readonly<Record<string, string | readonly string[]>>;
 
 export class Api {
-  /** @param space In a hub, another space than one's own. */
+  /** §param space A hub space other than the user's own. */
   constructor(
     private readonly settings: ServerConnection.ISettings,
     readonly space = ''
   ) {}
 
-  /** The same server, handing requests on to a space of its hub; with an empty name, one's own. */
+  /** Returns a client for another space of the hub; an empty name means the user's own. */
   inSpace(space: string): Api {
     return new Api(this.settings, space);
   }
@@ -42,7 +42,7 @@ export class Api {
     return readJson(await this.send(method, path, body, query));
   }
 
-  /** What a route gives that is no JSON; the browser's cache may have it. */
+  /** Fetches a non-JSON resource, which the browser may cache. */
   async file(path: readonly string[]): Promise<Blob> {
     return (await this.send('GET', path, undefined, {}, { cache: 'default' })).blob();
   }
@@ -90,7 +90,7 @@ export class Api {
     );
   }
 
-  /** Where a browser finds what a path below the interface names; an address stays as it is. */
+  /** Returns the URL of an API path. An absolute URL is returned unchanged. */
   address(path: string): string {
     const { baseUrl } = this.settings;
     return /^https?:/.test(path) ? path : URLExt.join(baseUrl, 'vgd', 'api', path);
@@ -111,8 +111,8 @@ export class Api {
 }
 
 /**
- * What shows that a page of the server asks, as the header of a POST request does.
- * Of several cookies with this name the server sees the last.
+ * The XSRF token as a query parameter, the equivalent of a POST request's header. If several
+ * cookies have this name, the server uses the last one.
  */
 function forgeryToken(): Record<string, string> {
   const shown = document.cookie.split('; ').findLast(each => each.startsWith('_xsrf='));

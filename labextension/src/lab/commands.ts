@@ -14,7 +14,7 @@ export const CATEGORY = 'VisualGridDev';
 export const LAUNCHER_SECTION = { category: CATEGORY, categoryRank: 10 } as const;
 export const EMPTY_FLOW = '[]\n';
 
-/** The command palette is gone by then, and has given the focus back. */
+/** By this time the command palette has closed and restored the focus. */
 const PALETTE_CLOSES_MS = 50;
 export const NO_ARGUMENTS = { type: 'object', properties: {} } as const;
 
@@ -76,7 +76,7 @@ export function addCommands(
   launcher?.add({ command: NEW_FLOW, ...LAUNCHER_SECTION, rank: 0 });
 }
 
-/** The commands of the canvas that is in use: that of a flow document, or the last one in a notebook. */
+/** The commands of the active canvas: a flow document, or the last focused one in a notebook. */
 function shownCommands(
   app: JupyterFrontEnd,
   tracker: WidgetTracker<FlowDocument>

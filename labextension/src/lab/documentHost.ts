@@ -1,7 +1,7 @@
 /**
- * The host of a flow document: runs it in a kernel to try it, deploys it to keep it running.
+ * The canvas host of a flow document: runs the flow in a kernel for testing, or deploys it.
  *
- * While it runs in the kernel the canvas shows that run; otherwise the deployment, if there is one.
+ * The canvas shows the kernel run while there is one, and otherwise the deployment.
  */
 
 import type { Session } from '@jupyterlab/services';
@@ -36,15 +36,15 @@ export interface DocumentOptions extends Omit<DeployerOptions, 'isHidden' | 'isE
   schedule(path: string): void;
 }
 
-/** Questions that need the flow as it is, but no run. */
+/** Requests that need the current flow, but no run. */
 const ABOUT_FLOW = /^(tests|pin|variables)\./;
 
-/** Questions that the server answers. */
+/** The prefix of requests that the server answers. */
 const OF_SERVER = 'editor.';
 
 const TRYING: Partial<Capabilities> = { run: true, parts: true, test: true };
 
-/** What everybody may do with a run in their own kernel, whatever their role. */
+/** What all users can do with a run in their own kernel, regardless of their role. */
 const IN_KERNEL: Partial<Capabilities> = { stop: true, press: true, inspect: true };
 
 export class DocumentHost implements Host {
@@ -99,7 +99,7 @@ export class DocumentHost implements Host {
     return { ...capabilities, ...TRYING, ...(this.isDeployed() ? {} : IN_KERNEL) };
   }
 
-  /** Looks what runs; called once the server extension has answered. */
+  /** Finds the deployment and a running kernel; called once the server extension has answered. */
   async connect(): Promise<void> {
     await this.deployment.connect();
     try {
@@ -167,7 +167,7 @@ export class DocumentHost implements Host {
     return Promise.resolve(true);
   }
 
-  /** The file has another name now: its deployment is looked up, and the kernel takes the name. */
+  /** Called after a rename: looks up the deployment again and renames the kernel session. */
   renamed(): void {
     this.deployment.renamed();
     this.kernel.renamed().catch((error: unknown) => {
@@ -176,7 +176,7 @@ export class DocumentHost implements Host {
     });
   }
 
-  /** The document is closed: a kernel in which nothing runs is not needed any more. */
+  /** Called when the document closes. Shuts down the kernel unless the flow is running. */
   disconnect(): void {
     this.deployment.disconnect();
     if (this.running) this.kernel.disconnect();

@@ -1,4 +1,4 @@
-/** Tells the canvas of a document that the flow was edited since what it shows was started. */
+/** Detects whether a flow document was edited since its run or deployment started. */
 
 import type { Entry } from '../model/entry.js';
 import type { FlowDoc } from '../model/flow.js';
@@ -6,7 +6,7 @@ import type { Live } from '../model/live.js';
 import { differences } from '../model/revisions/difference.js';
 
 export class EditWatch {
-  /** The flow as it was started; null: before this page was opened. */
+  /** The flow when it was started; null if that was before this page was opened. */
   private started: readonly Entry[] | null = null;
 
   constructor(
@@ -25,12 +25,12 @@ export class EditWatch {
     this.flow.onEdit(listener);
   }
 
-  /** What is drawn now is what is about to run. */
+  /** Records the current flow as the one that is about to run. */
   start(): void {
     this.started = this.flow.getSnapshot().entries;
   }
 
-  /** Nodes that were only moved run as they are. */
+  /** Moving nodes does not count as an edit. */
   isEdited(): boolean {
     if (!this.started) return false;
     const now = this.flow.getSnapshot().entries;

@@ -1,5 +1,6 @@
 /**
- * What a feature adds to JupyterLab: the default export of `features/NAME/lab/index.ts`.
+ * The interface through which a feature extends JupyterLab: the default export of
+ * `features/NAME/lab/index.ts`.
  *
  * The build lists these modules in `generated/lab.ts`, which `index.ts` installs.
  */
@@ -12,7 +13,7 @@ import type { Api } from './api.js';
 
 export interface LabFeature {
   readonly plugins: readonly JupyterFrontEndPlugin<unknown>[];
-  /** Questions of a canvas that the server answers without a run, by the prefix of their name. */
+  /** Handlers for canvas requests that the server answers without a run, by name prefix. */
   readonly serverQuestions?: Readonly<Record<string, AskServer>>;
   /** Prefixes of the questions that the kernel answers even while the flow is deployed. */
   readonly kernelQuestions?: readonly string[];
@@ -26,15 +27,15 @@ export interface DeployerOptions {
   readonly api: Api;
   readonly live: Live;
   readonly title: string;
-  /** The path of the flow file on the server that has it; its relative paths start there. */
+  /** The flow file's path on its server, from which relative paths are resolved. */
   source?(): string;
   /** The flow as JSON data. */
   flow(): unknown;
-  /** Something else is shown: the canvas must not see this now. */
+  /** True while the canvas shows a kernel run instead of the deployment. */
   isHidden(): boolean;
-  /** The flow is not what was deployed from here. */
+  /** True if the flow differs from what this page deployed. */
   isEdited(): boolean;
-  /** What the host can do has changed. */
+  /** Called when the host's capabilities change. */
   onChange(): void;
 }
 
@@ -43,7 +44,7 @@ export interface Deployer extends Host {
   /** Name of the deployment. */
   readonly name: string;
   readonly placing: Placing;
-  /** The server has said what the person may do. */
+  /** The user's permissions have been loaded. */
   readonly isConnected: boolean;
   connect(): Promise<void>;
   refresh(): Promise<void>;

@@ -1,8 +1,7 @@
 /**
- * Watches the file of a document: somebody may change it, and the server may be gone.
+ * Polls a flow document's file to merge external changes and to detect a lost server.
  *
- * With live co-editing the server merges what comes from outside (`vgd_kernel/notebook/ydoc.py`);
- * without it, this does.
+ * With real-time collaboration, the server merges them instead (`vgd_kernel/notebook/ydoc.py`).
  */
 
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
@@ -14,7 +13,7 @@ import type { FlowModel } from './flowModel.js';
 
 const PAUSE_MS = 2000;
 
-/** JupyterLab itself takes times for the same that are so close. */
+/** JupyterLab treats modification times this close as equal. */
 const MARGIN_MS = 500;
 
 const LOST =
@@ -25,7 +24,7 @@ export class FileWatch {
   private timer: ReturnType<typeof setTimeout> | null = null;
   private lost = false;
   private ended = false;
-  /** The flow as it was read or saved last: what both sides grew from. */
+  /** The merge base: the flow as last loaded or saved. */
   private base: readonly Entry[];
   private merging: Promise<void> | null = null;
   private saving = false;
@@ -38,11 +37,11 @@ export class FileWatch {
   ) {
     this.base = this.entries() ?? [];
     context.saveState.connect(this.onSaved, this);
-    // JupyterLab's own save asks which of the two states of the file to throw away
+    // merge first, because JupyterLab's save would ask which version to discard
     this.save = context.save.bind(context);
     context.save = async () => {
-      await this.merging?.catch(() => undefined); // it may have looked before the file changed
-      await this.merge().catch(() => undefined); // the save says why the server does not answer
+      await this.merging?.catch(() => undefined); // it may predate the change
+      await this.merge().catch(() => undefined); // the save reports server errors
       await this.save();
     };
     this.wait();
@@ -63,7 +62,7 @@ export class FileWatch {
     try {
       return parseEntries(this.context.model.toString());
     } catch {
-      return null; // the file is no flow; it is shown as it is
+      return null; // not a valid flow; shown unchanged
     }
   }
 
@@ -86,12 +85,12 @@ export class FileWatch {
     if (!this.ended) this.wait();
   }
 
-  /** Asks for the time of the file and takes what is newer; one at a time. */
+  /** Checks the file's modification time and merges a newer version, one check at a time. */
   private merge(): Promise<void> {
     this.merging ??= this.contents
       .get(this.context.path, { content: false })
       .then(async ({ last_modified: there }) => {
-        // while this page saves, the file is newer by its own doing
+        // during our own save, the file is expected to be newer
         if (!this.together && !this.saving && this.isNewer(there)) await this.take();
       })
       .finally(() => {
@@ -105,7 +104,7 @@ export class FileWatch {
     return known !== undefined && Date.parse(there) - Date.parse(known) > MARGIN_MS;
   }
 
-  /** Somebody changed the file: the same document again, with what both have made of it. */
+  /** Reloads the file after an external change, and merges it with the local edits. */
   private async take(): Promise<void> {
     const { context, base } = this;
     const ours = this.entries();
@@ -134,7 +133,7 @@ export class FileWatch {
   }
 }
 
-/** A refusal (the file is gone, say) is an answer. */
+/** An error response, such as a 404, still means that the server is reachable. */
 function hasAnswered(error: unknown): boolean {
   return error instanceof Error && 'response' in error;
 }

@@ -1,4 +1,4 @@
-/** The document widget of a flow file, and what makes it. */
+/** The document widget of a flow file, and its factory. */
 
 import { ABCWidgetFactory, DocumentWidget, type DocumentRegistry } from '@jupyterlab/docregistry';
 import type { FlowModel } from './flowModel.js';
@@ -6,7 +6,7 @@ import { FlowPanel, type PanelOptions } from './FlowPanel.js';
 
 export class FlowDocument extends DocumentWidget<FlowPanel, FlowModel> {}
 
-/** What all flow documents share. */
+/** Services shared by all flow documents. */
 export interface FlowServices extends Omit<PanelOptions, 'context' | 'openAsText'> {
   openAsText(document: FlowDocument): Promise<void>;
 }

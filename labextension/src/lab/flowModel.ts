@@ -88,8 +88,8 @@ export class FlowModelFactory implements DocumentRegistry.IModelFactory<FlowMode
   private disposed = false;
 
   /**
-   * @param contentType With live co-editing the name of the server's twin, else `file`: the
-   *   contents manager knows no other.
+   * §param contentType The name of the server's shared document type with real-time collaboration.
+   * Otherwise `file`, because the contents manager knows no other type.
    */
   constructor(readonly contentType: Contents.ContentType) {}
 

@@ -38,7 +38,7 @@ export class ServerHistory implements History {
     await this.api.request('POST', ['flow-revisions'], { path: this.path(), message, flow });
   }
 
-  /** The revisions follow the file when it gets another name. */
+  /** Moves the revisions after the file is renamed. */
   async moved(from: string): Promise<void> {
     await this.api.request('POST', ['flow-revisions', 'move'], { path: from, to: this.path() });
   }
@@ -51,7 +51,7 @@ export class ServerHistory implements History {
     return ['deployments', this.deployment(), 'revisions'];
   }
 
-  /** A deployment that there is not is not asked for: the browser would tell it as an error. */
+  /** Lists deployments first, because the browser would log a 404 for a missing one. */
   private async deployed(): Promise<ReturnType<typeof newestFirst>> {
     const all = await this.api.request('GET', ['deployments']);
     const list: unknown = isObject(all) ? all['deployments'] : null;

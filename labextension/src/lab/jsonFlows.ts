@@ -1,9 +1,9 @@
 /**
- * JSON files that hold a flow open on the canvas, also by a double click.
+ * Opens JSON files that contain a flow on the canvas, even on a double click.
  *
- * JupyterLab chooses a viewer by the name of a file. So its own one opens, reads the file, and makes
- * room when that was a flow: other files open as ever, and nothing is read just to find out. A view
- * that a person has named (Open With) stays.
+ * JupyterLab picks a viewer by file name. So its own viewer opens and reads the file, and is
+ * replaced if that is a flow. Other files open as usual, with no extra read. A viewer that the user
+ * chose with Open With is never replaced.
  */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
@@ -35,7 +35,7 @@ export function exchangeJsonViews(app: JupyterFrontEnd, canvas: string): void {
   docRegistry.changed.connect(watch);
 }
 
-/** Tells of a file whether it is just being opened in a view that was named. */
+/** Returns a predicate for whether a file is being opened with an explicitly chosen viewer. */
 function watchNamedViews({ commands }: JupyterFrontEnd): (path: string) => boolean {
   const opening: string[] = [];
   commands.commandExecuted.connect((_commands, { id, args, result }) => {
@@ -50,13 +50,13 @@ function watchNamedViews({ commands }: JupyterFrontEnd): (path: string) => boole
   return path => opening.includes(path);
 }
 
-/** Calls back when the file of a view was a flow: before the view draws it, if it was not read yet. */
+/** Calls back if the view's file is a flow, before the view renders it if it is still loading. */
 function whenFlowIsRead({ context }: IDocumentWidget, callback: () => void): void {
   const { model } = context;
   const look = (): void => {
     if (!holdsFlow(model.toString())) return;
     model.contentChanged.disconnect(look);
-    queueMicrotask(callback); // the context has something to do with the text first
+    queueMicrotask(callback); // let the context process the text first
   };
   if (!context.isReady) model.contentChanged.connect(look);
   void context.ready.then(() => {
@@ -65,7 +65,7 @@ function whenFlowIsRead({ context }: IDocumentWidget, callback: () => void): voi
   });
 }
 
-/** Puts the canvas where a view stands. */
+/** Replaces a view with the canvas, in the same tab position. */
 async function exchange(
   { commands, shell }: JupyterFrontEnd,
   view: IDocumentWidget,

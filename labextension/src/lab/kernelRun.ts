@@ -1,8 +1,8 @@
 /**
- * Runs the flow of a document in a kernel of its own (`vgd_kernel/notebook/document.py`).
+ * Runs a flow document in a dedicated kernel (`vgd_kernel/notebook/document.py`).
  *
- * The session is named after the document, so that a reloaded page finds the kernel that still
- * runs, and the panel of running kernels lists it.
+ * The session is named after the document, so that a reloaded page finds the running kernel and the
+ * Running Kernels panel lists it.
  */
 
 import { CommsOverSubshells, type Kernel, type Session } from '@jupyterlab/services';
@@ -14,7 +14,7 @@ const TARGET = 'vgd.flow';
 const KERNEL = 'vgd';
 const SESSION_TYPE = 'vgd-flow';
 
-/** Dragging and typing are many edits; the kernel hears of the last. */
+/** Debounce delay for sending edits to the kernel. */
 const EDIT_PAUSE_MS = 200;
 
 const LOST = new Set<string>(['dead', 'autorestarting', 'restarting', 'terminating']);
@@ -25,11 +25,11 @@ export interface KernelRunOptions {
   /** The flow as JSON data, as it is now. */
   flow(): unknown;
   onFrame(data: unknown): void;
-  /** The kernel is gone, with what ran in it. */
+  /** Called when the kernel has died or restarted. */
   onLost(): void;
 }
 
-/** In the folder of the document, but not its path: its own context would take the session. */
+/** In the document's folder but not its path, or the document's context would adopt the session. */
 function sessionPath(path: string): string {
   return `${path}-run`;
 }
@@ -67,21 +67,21 @@ export class KernelRun {
     this.edited(); // the file may have changed since that page
   }
 
-  /** Sends a command; the flow goes before it, as it is now. */
+  /** Sends the current flow, then a command. */
   async command(command: JsonObject): Promise<void> {
     const comm = await this.open();
     this.sendFlow(comm);
     comm.send({ kind: 'command', ...command });
   }
 
-  /** Asks; about the flow itself it goes before the question. */
+  /** Sends a request, preceded by the current flow if `withFlow` is set. */
   async ask(question: string, args: JsonObject, withFlow: boolean): Promise<Json> {
     const comm = await this.open();
     if (withFlow) this.sendFlow(comm);
     return await this.asking.ask(question, args);
   }
 
-  /** Lets a kernel that is there already say which nodes are stale now. */
+  /** Sends the draft to a connected kernel, which reports the stale nodes. */
   edited(): void {
     if (!this.comm) return;
     clearTimeout(this.editTimer);
@@ -98,14 +98,13 @@ export class KernelRun {
     await this.session?.setName(path);
   }
 
-  /** Lets go of the kernel; what runs there goes on. */
+  /** Disconnects from the kernel. The flow keeps running. */
   disconnect(): void {
     this.comm?.dispose();
     this.session?.dispose();
     this.forget();
   }
 
-  /** Ends the kernel. */
   async shutdown(): Promise<void> {
     const { session } = this;
     this.forget();
@@ -137,7 +136,7 @@ export class KernelRun {
     if (!kernel) throw new Error('The server could not start a kernel for this flow. Try again.');
     await kernel.info;
     const comm = kernel.createComm(TARGET);
-    // else later messages take a thread of their own, and overtake the first ones (JupyterLab 4.4+)
+    // on a subshell, later messages could overtake the first ones (JupyterLab 4.4+)
     if (comm.commsOverSubshells) comm.commsOverSubshells = CommsOverSubshells.Disabled;
     comm.onMsg = message => {
       const { data } = message.content;

@@ -1,4 +1,4 @@
-/** The shared model of a flow file; its server twin is `vgd_kernel.notebook.ydoc.YFlow`. */
+/** The shared model of a flow file; mirrors `vgd_kernel.notebook.ydoc.YFlow`. */
 
 import { YDocument, type FileChange } from '@jupyter/ydoc';
 import { FileStyle } from '../model/fileStyle.js';
@@ -6,7 +6,7 @@ import { FlowDoc } from '../model/flow.js';
 
 export class SharedFlow extends YDocument<FileChange> {
   readonly flow: FlowDoc;
-  /** Of the file that this page has read; in a room its text stands under `meta`. */
+  /** The formatting of the loaded file. In a collaboration room, its text is under `meta`. */
   private style = new FileStyle('[]\n');
 
   constructor() {
@@ -37,7 +37,7 @@ export class SharedFlow extends YDocument<FileChange> {
     }, false);
   }
 
-  /** The text to save, in the style of the file; one that is no flow as it was. */
+  /** The text to save, in the file's formatting. An invalid flow is returned unchanged. */
   getSource(): string {
     const { broken, entries } = this.flow.getSnapshot();
     if (broken !== null) return broken;

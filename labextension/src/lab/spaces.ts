@@ -1,4 +1,4 @@
-/** What the panels know of the hub: one's spaces, the addresses of reports, the way to a canvas. */
+/** The hub store that all panels share: the user's spaces, report URLs and hub actions. */
 
 import { createContext, useContext, useSyncExternalStore, type ReactNode } from 'react';
 import { Token } from '@lumino/coreutils';
@@ -11,35 +11,35 @@ export interface Shown {
   readonly space: string;
   readonly kind: 'flow' | 'deployment';
   readonly name: string;
-  /** What a flow runs as, if not the deployment that is named after its file. */
+  /** The flow's deployment, if it is not named after the file. */
   readonly deployment?: string | undefined;
   readonly permissions: ReadonlySet<string>;
 }
 
 export interface Shareable {
   readonly hub: Hub;
-  /** Where the thing is; empty: in one's own space. */
+  /** The item's space; empty for the user's own. */
   readonly space: string;
   readonly kind: 'job' | 'deployment' | 'flow';
   readonly name: string;
-  /** Of the one who shares. */
+  /** The permissions of the user who is sharing. */
   readonly permissions: ReadonlySet<string>;
 }
 
-/** What JupyterLab does for the panels; the feature that provides `IHub` implements it. */
+/** JupyterLab actions for the panels, implemented by the feature that provides `IHub`. */
 export interface Desk {
   showCanvas(shown: Shown): void;
   shareForm(thing: Shareable): ReactNode;
-  /** Opens the panel of the spaces. */
+  /** Opens the Spaces panel. */
   showSpaces(): void;
   /** Opens a copy of a group's file. */
   openFile(space: string, path: string): void;
-  /** Copies a file of one's own to a group's space, and returns its path there. */
+  /** Copies one of the user's files to a group's space, and returns its path there. */
   bring(space: string, path: string): Promise<string>;
 }
 
 interface HubFacts extends Belonging {
-  /** The group whose space is unfolded; null: the first. */
+  /** The expanded group; null for the first one. */
   readonly unfolded: string | null;
 }
 
@@ -62,7 +62,7 @@ export class Hub extends SideStore<HubFacts> {
     );
   }
 
-  /** Unfolds the space of a group; with an empty name, none. */
+  /** Expands a group's space; an empty name collapses all. */
   unfold(unfolded: string): void {
     this.keep({ unfolded });
   }
@@ -78,7 +78,7 @@ export const HubContext = createContext<Hub | null>(null);
 
 const never = (): (() => void) => () => undefined;
 
-/** The hub; null on a server that is in none. */
+/** Returns the hub, or null if the server is not part of one. */
 export function useHub(): Hub | null {
   const hub = useContext(HubContext);
   const isThere = useSyncExternalStore(
@@ -88,10 +88,10 @@ export function useHub(): Hub | null {
   return isThere ? hub : null;
 }
 
-/** By this the other plug-ins get the hub. */
+/** The token through which other plugins get the hub. */
 export const IHub = new Token<Hub>('@visualgriddev/labextension:hub');
 
-/** The "Share" page of a job or a deployment, for `Pages`; none outside of a hub, and for who may not share. */
+/** The Share page of a job or deployment, for `Pages`; none without a hub or the permission. */
 export function useSharePage(
   { api }: { readonly api: Requests },
   kind: 'job' | 'deployment',

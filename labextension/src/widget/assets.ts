@@ -1,4 +1,4 @@
-/** Parts of the canvas that the kernel sends when they are first used, as bytes over the comm. */
+/** Loads the widget's JavaScript and CSS bundles from the kernel on demand, over the comm. */
 
 import { isObject, textOf } from '../model/entry.js';
 import type { Extras } from '../canvas/extras.js';
@@ -6,7 +6,7 @@ import { bytesOf, listen, type WidgetModel } from './model.js';
 
 const LIMIT_MS = 60_000;
 
-/** The first words to a new comm can get lost, so we ask again, each time after twice as long. */
+/** The first messages on a new comm can be lost, so requests are retried with backoff. */
 const AGAIN_MS = 4000;
 
 const GONE = 'The kernel is no longer running. Run the cell again.';
@@ -16,7 +16,7 @@ let loading: Promise<Extras> | null = null;
 
 export function loadExtras(model: WidgetModel): Promise<Extras> {
   loading ??= importExtras(model).catch((error: unknown) => {
-    loading = null; // the next one asks again
+    loading = null; // the next call retries
     throw error;
   });
   return loading;
@@ -27,7 +27,7 @@ async function importExtras(model: WidgetModel): Promise<Extras> {
   const blob = new Blob([new Uint8Array(code)], { type: 'text/javascript' });
   const url = URL.createObjectURL(blob);
   try {
-    // webpack, which packs this for JupyterLab, would look for the address among its own modules
+    // stops webpack, which bundles this for JupyterLab, from resolving the URL
     const module = (await import(/* webpackIgnore: true */ url)) as { default: Extras };
     return module.default;
   } finally {
@@ -35,7 +35,7 @@ async function importExtras(model: WidgetModel): Promise<Extras> {
   }
 }
 
-/** Asks the kernel for a file of the widget; its twin is `vgd_kernel/notebook/widget.py`. */
+/** Requests one of the widget's files from the kernel (`vgd_kernel/notebook/widget.py`). */
 export async function fetchAsset(
   model: WidgetModel,
   name: string,

@@ -1,4 +1,6 @@
-/** The revisions of a notebook's flow; its kernel keeps them (`vgd_kernel/notebook/revisions.py`). */
+/**
+ * The revisions of a notebook's flow, stored by its kernel (`vgd_kernel/notebook/revisions.py`).
+ */
 
 import type { Host } from '../canvas/host.js';
 import { isObject } from '../model/entry.js';

@@ -1,4 +1,4 @@
-/** The host of the notebook widget: commands and questions go to the kernel over the comm. */
+/** The canvas host of the notebook widget: sends commands and requests to the kernel's comm. */
 
 import { SCHEDULING, type Host, type Naming } from '../canvas/host.js';
 import { isObject, textOf, type JsonObject } from '../model/entry.js';
@@ -27,7 +27,7 @@ export function hostOf(
     const found = await ask('hosting.placement');
     return isObject(found) ? found : {};
   };
-  // a deployment of before is shown from the beginning; without a server there is none
+  // shows an existing deployment right away; fails harmlessly without a server
   placement().catch(() => undefined);
   const capabilities = {
     run: offered.has('run'),
@@ -98,7 +98,7 @@ export function hostOf(
     schedule: async () => {
       const path = textOf(await ask('hosting.file'));
       const about = { detail: { path }, bubbles: true, cancelable: true };
-      return !document.dispatchEvent(new CustomEvent(SCHEDULING, about)); // taken: cancelled
+      return !document.dispatchEvent(new CustomEvent(SCHEDULING, about)); // canceled if handled
     },
     ask,
     ...(presence ? { presence } : {}),

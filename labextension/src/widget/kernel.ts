@@ -1,9 +1,9 @@
 /**
- * Notices that the kernel is gone.
+ * Detects that a widget's kernel has died or is unreachable.
  *
- * A model only says `comm:close` and `comm_live_update`, and neither comes when the kernel dies
- * and is started again by the server; JupyterLab's widget manager has the kernel, which does say.
- * Elsewhere (VS Code, Colab) the manager has no such kernel, and the two events are all there is.
+ * A model only emits `comm:close` and `comm_live_update`, and neither fires when the server
+ * restarts a dead kernel. JupyterLab's widget manager exposes the kernel, whose signals do. In VS
+ * Code and Colab, only the two events are available.
  */
 
 import { isObject } from '../model/entry.js';
@@ -20,9 +20,9 @@ const LOST = new Set<unknown>([
 interface Watcher {
   /** The comm may be dead. */
   readonly onLost: () => void;
-  /** The kernel cannot be reached; the page tries again by itself. */
+  /** The kernel is unreachable; the page reconnects automatically. */
   readonly onAway: () => void;
-  /** The connection is there again. */
+  /** The connection is restored. */
   readonly onBack: () => void;
 }
 

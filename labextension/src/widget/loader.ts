@@ -1,6 +1,6 @@
 /**
- * What notebooks get as the widget: it is ready at once, and asks the kernel for the canvas when a
- * view is first drawn. One copy for all flows of a page, none in the state that notebooks may save.
+ * The widget's loader: initializes immediately, and fetches the canvas from the kernel on the first
+ * render. All flows of a page share one copy, which is not part of the saved widget state.
  */
 
 import { keepDelivery } from './delivery.js';
@@ -29,7 +29,7 @@ interface Canvas {
 /** A cell may keep the kernel busy for as long as it likes. */
 const PATIENCE_MS = 24 * 3_600_000;
 
-/** An answer mostly comes at once: no text that flashes up. */
+/** Delays the waiting message, so that it does not flash when the kernel answers quickly. */
 const QUIET_MS = 1000;
 
 /** By build: kernels of one page may have several versions of the canvas. */
@@ -73,7 +73,7 @@ async function startWidget(props: Props): Promise<Widget> {
   return widget;
 }
 
-/** Says that a kernel lets us wait, if it does; returns what takes that back. */
+/** Shows a waiting message after a delay, and returns a function that removes it. */
 function sayWaiting(el: HTMLElement): () => void {
   const note = document.createElement('p');
   note.textContent = 'The flow will appear when the kernel is ready.';

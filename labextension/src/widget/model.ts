@@ -1,4 +1,4 @@
-/** The part of anywidget's model that the widget uses, checked at the edge. */
+/** The part of anywidget's model that the widget uses, with type-checked accessors. */
 
 export interface WidgetModel {
   get(name: string): unknown;
@@ -19,7 +19,7 @@ export function numberTrait(model: WidgetModel, name: string, otherwise: number)
   return typeof value === 'number' ? value : otherwise;
 }
 
-/** Listens to events until the signal says that it is over. */
+/** Listens to events until the signal aborts. */
 export function listen(
   model: WidgetModel,
   events: readonly string[],
@@ -32,7 +32,7 @@ export function listen(
   });
 }
 
-/** The binary parts of a message, whatever kind of view they came as. */
+/** Converts a message's buffers, of any view type, to byte arrays. */
 export function bytesOf(buffers: unknown): Uint8Array[] {
   const list = Array.isArray(buffers) ? (buffers as unknown[]) : [];
   return list.flatMap(item => {

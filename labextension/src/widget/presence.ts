@@ -1,8 +1,8 @@
 /**
- * Who else has the notebook open: each tells the kernel, which hands it on to all.
+ * Shares presence (users and cursors) between the pages of a notebook, relayed by the kernel.
  *
- * A busy kernel hands on nothing, so the next thing is told when the last one has come back; and who
- * is alone tells nothing, but that they are there.
+ * A busy kernel relays nothing, so an update is sent only after the previous one was echoed. A page
+ * that is alone only announces itself.
  */
 
 import { isObject } from '../model/entry.js';
@@ -10,9 +10,9 @@ import type { Awareness } from '../model/presence.js';
 import type { WidgetModel } from './model.js';
 
 const EVERY_MS = 15_000;
-/** Who was not heard of for so long has gone without a word. */
+/** A client that is silent for this long is considered disconnected. */
 const GONE_MS = 3 * EVERY_MS;
-/** Where JupyterLab keeps the name and the colour of the person. */
+/** The storage key of the user's name and color in JupyterLab. */
 const USER = '@jupyterlab/services:UserManager#user';
 
 export class KernelAwareness implements Awareness {
@@ -63,11 +63,11 @@ export class KernelAwareness implements Awareness {
       this.model.send({ kind: 'presence', client: this.clientID, state });
       return true;
     } catch {
-      return false; // the kernel is gone, which the canvas says
+      return false; // the kernel is gone, which the canvas reports
     }
   }
 
-  /** Takes in what somebody told; false: the message is about something else. */
+  /** Handles a presence message. Returns false for any other message. */
   take(message: unknown): boolean {
     if (!isObject(message) || message['kind'] !== 'presence') return false;
     this.hear(Number(message['client']), message['state']);
@@ -80,7 +80,7 @@ export class KernelAwareness implements Awareness {
       if (this.others.size > 0) this.tell();
       return;
     }
-    if (!this.others.has(client)) this.news = true; // they do not know of us
+    if (!this.others.has(client)) this.news = true; // announce ourselves to a new client
     if (state === null) this.others.delete(client);
     else this.others.set(client, { state, heard: Date.now() });
     this.tell();
@@ -106,6 +106,6 @@ function user(): unknown {
   try {
     return JSON.parse(localStorage.getItem(USER) ?? 'null');
   } catch {
-    return null; // not JupyterLab, or a page that may not keep anything
+    return null; // not JupyterLab, or storage is blocked
   }
 }

@@ -1,4 +1,4 @@
-/** The flow of a live kernel: its document, what its run shows, and who else looks at it. */
+/** A widget's session with a flow in a kernel: the document, live state and presence. */
 
 import { AskError, Asking } from '../canvas/asking.js';
 import { PALETTE_CHANGED, type Host } from '../canvas/host.js';
@@ -15,7 +15,7 @@ import { listen, type WidgetModel } from './model.js';
 import { KernelAwareness } from './presence.js';
 import { syncFlow } from './sync.js';
 
-/** Others hear of a moving cursor so often. */
+/** Throttles cursor updates to collaborators. */
 const TELLING_MS = 50;
 
 const GONE =
@@ -26,7 +26,7 @@ const AWAY =
   'Cannot reach the kernel. Your changes remain in this page and will be applied when the ' +
   'connection is restored.';
 
-/** `waiting`: nobody knows yet what the flow holds. `lost`: the kernel is gone, with the flow. */
+/** `waiting`: the flow has not arrived yet. `lost`: the kernel and its flow are gone. */
 export type Phase = 'waiting' | 'live' | 'lost';
 
 export class FlowSession {
@@ -77,7 +77,7 @@ export class FlowSession {
       onLost: this.onLost
     });
     const onAway = (): void => {
-      if (!this.live.banner()) this.live.setBanner(AWAY); // a kernel that is gone is connected to, too
+      if (!this.live.banner()) this.live.setBanner(AWAY); // also fires for a dead kernel
     };
     watchKernel(model, signal, { onLost: this.onLost, onAway, onBack: sync.ask });
     const reloadPalette = (): void => void this.ask('palette.reload').catch(() => undefined);
@@ -89,7 +89,7 @@ export class FlowSession {
     });
   }
 
-  /** Hears when the phase or the palette changes. */
+  /** Calls the listener when the phase or the palette changes. */
   subscribe(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);

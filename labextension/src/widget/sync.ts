@@ -1,8 +1,8 @@
 /**
- * Yjs over the widget's comm; the kernel holds the twin (`vgd_kernel/notebook/widget.py`).
+ * Synchronizes the Yjs document with the kernel over the comm (`vgd_kernel/notebook/widget.py`).
  *
- * `y-sv` carries a state vector ("send me what I lack"), `y-up` an update. Both sides send a
- * vector when they meet, so edits made while they were apart travel then; `ask` makes them meet again.
+ * `y-sv` carries a state vector and `y-up` an update. Both sides send a vector on connecting, which
+ * exchanges the edits made while they were disconnected. `ask` repeats that handshake.
  */
 
 import * as Y from 'yjs';
@@ -10,12 +10,14 @@ import { isObject, type JsonObject } from '../model/entry.js';
 import type { FlowDoc } from '../model/flow.js';
 import { bytesOf, listen, type WidgetModel } from './model.js';
 
-/** JupyterLab finds the kernel a thread for comms after the first was opened; a busy kernel hears nothing before. */
+/**
+ * JupyterLab creates a subshell only after the first comm opens; a busy kernel is deaf until then.
+ */
 const FIRST_WAIT_MS = 250;
 const LAST_WAIT_MS = 8000;
 
 interface Listener {
-  /** The node types come with the flow, when they are not here yet. */
+  /** If true, the node types are requested together with the flow. */
   readonly lacksPalette: () => boolean;
   readonly onContact: () => void;
   readonly onLost: () => void;

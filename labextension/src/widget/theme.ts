@@ -1,4 +1,6 @@
-/** Whether the page is dark: JupyterLab, marimo and VS Code say so on the body, elsewhere the system does. */
+/**
+ * Detects a dark theme from the body in JupyterLab, marimo and VS Code, or else from the system.
+ */
 
 export function isDark(): boolean {
   const light = document.body.dataset['jpThemeLight'];

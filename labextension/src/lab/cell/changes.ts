@@ -22,7 +22,7 @@ type Data = Record<string, unknown>;
 
 const attached = new WeakSet<DocumentRegistry.Context>();
 
-/** Takes care of a notebook until it is closed; further views of it change nothing. */
+/** Tracks a notebook until it is closed. Further views of the same notebook are ignored. */
 export function storeChanges(context: DocumentRegistry.Context): void {
   if (attached.has(context)) return;
   attached.add(context);
@@ -38,7 +38,7 @@ class NotebookChanges {
   /** The records from the kernel, which the file may not have yet. */
   private unsaved: Data[] = [];
   private unsavedKey = '';
-  /** How the notebook was when it was opened: a new one cannot own an old `*.canvas.json`. */
+  /** The notebook was empty when opened, so it cannot own an old `*.canvas.json`. */
   private isNew = false;
   private language: unknown = null;
 
@@ -151,7 +151,7 @@ class NotebookChanges {
     this.backUp();
   }
 
-  /** Copies unsaved records to the browser's storage. They hold for this version of the file only. */
+  /** Copies unsaved records to local storage. They are valid only for this version of the file. */
   private backUp(): void {
     const { context, canvases } = this;
     const isCurrent = (record: Data): boolean =>

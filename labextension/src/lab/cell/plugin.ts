@@ -1,4 +1,4 @@
-/** Stores what is drawn on a canvas in its notebook: in the metadata, or in the cell's code. */
+/** The JupyterLab plugin that saves canvas changes in a notebook's metadata or cell code. */
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';

@@ -1,4 +1,4 @@
-/** Writes code from a canvas into a cell of its notebook, as one step of the undo. */
+/** Writes a canvas's code into a notebook cell, as one undo step. */
 
 import type { ISignal } from '@lumino/signaling';
 import type { CellSource } from '../../canvas/kept/cell.js';
@@ -56,7 +56,7 @@ export async function writeSource(
   const { start, end, text } = difference(before, after);
   if (start < end || text) cell.model.sharedModel.updateSource(start, end, text);
   const { context } = panel;
-  // JupyterLab takes a save of the server that meets its own for a change on disk, and asks
+  // a save concurrent with the server's would show the "File Changed" dialog
   if (!context.model.collaborative || !(await isSavedByServer(context))) await context.save();
 }
 
@@ -88,7 +88,7 @@ function isSavedByServer({ fileChanged }: NotebookPanel['context']): Promise<boo
   });
 }
 
-/** The one piece in which two texts differ: marks and cursors beside it stay where they are. */
+/** The smallest single edit between two strings, so that nearby marks and cursors do not move. */
 function difference(
   before: string,
   after: string

@@ -5,7 +5,7 @@ export interface Plotly {
   purge(element: HTMLElement): void;
 }
 
-/** Returns what runs the script of Plotly, once; after a failure it tries again. */
+/** Returns a function that loads Plotly once, and retries after a failure. */
 export function plotlyLoader(fetchScript: () => Promise<Blob>): () => Promise<Plotly> {
   let loading: Promise<Plotly> | null = null;
   const load = async (): Promise<Plotly> => {

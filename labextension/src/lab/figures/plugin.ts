@@ -1,4 +1,4 @@
-/** Draws with Plotly the figures that canvases ask for (`canvas/Figure.tsx`). */
+/** The JupyterLab plugin that renders canvas charts with Plotly (`canvas/Figure.tsx`). */
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import { DRAWING_FIGURE, type FigureRequest } from '../../canvas/Figure.js';
@@ -6,7 +6,7 @@ import { isObject, objectsOf } from '../../model/entry.js';
 import { Api } from '../api.js';
 import { plotlyLoader, type Plotly } from './plotly.js';
 
-/** A lower box is the picture below a node: no title, no legend, nothing to point at. */
+/** A shorter box is a thumbnail below a node, without title, legend or hover. */
 const SMALL_PX = 150;
 
 export const figuresPlugin: JupyterFrontEndPlugin<void> = {
@@ -16,7 +16,7 @@ export const figuresPlugin: JupyterFrontEndPlugin<void> = {
   activate: (app: JupyterFrontEnd) => {
     const api = new Api(app.serviceManager.serverSettings);
     const load = plotlyLoader(() => api.file(['plotly.js']));
-    // the script has the world's outlines; finer ones are missing, and no CDN is asked for them
+    // the script includes the world map; finer maps are missing and never fetched from a CDN
     const config = { displayModeBar: false, topojsonURL: api.address('outlines/') };
     window.addEventListener(DRAWING_FIGURE, event => {
       event.preventDefault();
@@ -28,12 +28,12 @@ export const figuresPlugin: JupyterFrontEndPlugin<void> = {
   }
 };
 
-/** Draws now, and again whenever the box has another size. */
+/** Draws the figure now and on every resize. */
 function follow(plotly: Plotly, request: FigureRequest, config: object): void {
   const { element, figure, signal, onError } = request;
   const sizes = new ResizeObserver(() => {
     if (element.clientWidth === 0) return;
-    // Plotly writes into what it is given
+    // Plotly mutates its arguments
     const { data, layout } = structuredClone(isObject(figure) ? figure : {});
     const isSmall = element.clientHeight < SMALL_PX;
     const traces = objectsOf(data).map(trace => (isSmall ? { ...trace, showscale: false } : trace));
@@ -50,7 +50,7 @@ function follow(plotly: Plotly, request: FigureRequest, config: object): void {
   });
 }
 
-/** A layout in the size and the colours of its box. */
+/** Adapts a layout to its element's size and colors. */
 function fitted(layout: Record<string, unknown>, element: HTMLElement): Record<string, unknown> {
   const { clientWidth: width, clientHeight: height } = element;
   const { color, fontFamily } = getComputedStyle(element);

@@ -1,4 +1,4 @@
-/** The JupyterLab plug-in that leads to the guide: from the launcher, Help and the palette. */
+/** The JupyterLab plugin that opens the guide from the launcher, Help menu and command palette. */
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import { ICommandPalette, Notification } from '@jupyterlab/apputils';
@@ -11,7 +11,7 @@ import { reasonOf } from '../../model/reason.js';
 import { Api } from '../api.js';
 import { CATEGORY, LAUNCHER_SECTION, NO_ARGUMENTS } from '../commands.js';
 
-/** Where a person's own copy lies: its notebooks are meant to be run and changed. */
+/** The folder of the user's copy, whose notebooks are meant to be run and edited. */
 const FOLDER = 'vgd-guide';
 
 const FIRST = {
@@ -74,7 +74,7 @@ export const guidePlugin: JupyterFrontEndPlugin<void> = {
 /** Return the folder of the guide. Files that are missing there are added; none is replaced. */
 async function bringGuide(api: Api, contents: Contents.IManager): Promise<string> {
   const atTop = await pathsIn(contents, '');
-  if (CHAPTERS.every(({ file }) => atTop.includes(file))) return ''; // the server shows the guide
+  if (CHAPTERS.every(({ file }) => atTop.includes(file))) return ''; // the root is the guide
   const answer = await api.request('GET', ['guide']);
   const files = isObject(answer) && isObject(answer['files']) ? answer['files'] : {};
   const inFolder = (name: string): string => PathExt.join(FOLDER, name);

@@ -1,8 +1,8 @@
 /**
- * A flow in the output of a cell: as its kernel has it, else as it was last seen.
+ * The MIME renderer for a flow in a cell output.
  *
- * The output holds the flow as data, and the id of its widget. The data is drawn at once, to look at;
- * when the kernel beside it knows the widget, the canvas goes on with the live flow.
+ * The output contains the flow's data and its widget id. The data is rendered read-only right away,
+ * and the canvas switches to the live flow if the notebook's kernel has the widget.
  */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
@@ -35,13 +35,13 @@ export interface Services {
 }
 
 /**
- * Mostly the kernel answers at once: until then nothing stands there that is replaced at the first
- * touch. A kernel that just made the flow has it for certain.
+ * The kernel usually answers quickly, so the saved view is delayed to avoid a flash. The delay is
+ * longer for a kernel that has just created the flow and certainly has it.
  */
 const QUIET_MS = 1500;
 const FRESH_QUIET_MS = 15_000;
 
-/** Who did not edit writes later, and only what the one who did has not written. */
+/** Collaborators store the output later, and only if the editing page has not. */
 const OTHERS_MS = 3000;
 
 export class FlowOutput extends Widget implements IRenderMime.IRenderer {
@@ -76,7 +76,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
     this.services.themes?.themeChanged.disconnect(this.draw, this);
     this.connection?.end();
     super.dispose();
-    // React may be drawing: the cell that is run again takes its output out of the page
+    // React may be rendering: rerunning a cell removes its output from the page
     setTimeout(() => {
       this.root.unmount();
     });
@@ -104,7 +104,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
         const store = (): void => {
           if (!this.surroundings || this.isDisposed) return;
           storeOutput(this.surroundings, this.node, data);
-          // the kernel waits for a pause: who edits and saves at once means this, too
+          // the kernel debounces edits, so a save right after an edit must include this output
           const isShared = this.surroundings.context?.model.collaborative; // its server saves
           if (own && !isShared && saves && saves.beganAt >= this.editedAt) saves.again();
         };
@@ -164,7 +164,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
         this.palette = palette;
         this.draw();
       },
-      () => undefined // without the server extension nodes are drawn by their types alone
+      () => undefined // without the server extension, nodes are drawn from their type names only
     );
   }
 }

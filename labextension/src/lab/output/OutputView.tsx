@@ -1,4 +1,4 @@
-/** What an output shows of its flow: the canvas, live or still, else the picture; and how to run it. */
+/** Renders a flow output as a live canvas, a read-only canvas or an image, with a run button. */
 
 import { useCallback, useMemo, useRef, type JSX } from 'react';
 import { FlowEditor, type CanvasBox } from '../../canvas/FlowEditor.js';
@@ -12,7 +12,7 @@ import type { StillFlow } from '../../canvas/stillFlow.js';
 /** A canvas narrower than this starts with its palette closed. */
 const NARROW_PX = 620;
 
-/** What a person sees of each flow: a cell that runs again draws a canvas anew. */
+/** The view state of each flow, which survives a rerun of its cell. */
 const views = new Map<string, Partial<UiState>>();
 
 export interface OutputViewProps {
@@ -26,7 +26,7 @@ export interface OutputViewProps {
   readonly palette: Palette;
   readonly dark: boolean;
   readonly isWaiting: boolean;
-  /** It has only just asked: nothing is shown that would be replaced at once. */
+  /** The request was just sent, so nothing is shown yet, to avoid a flash. */
   readonly isQuiet: boolean;
   readonly isRunning: boolean;
   /** Why the cells did not run. */
@@ -76,7 +76,7 @@ interface LiveCanvasProps {
   readonly flow: Link;
   readonly dark: boolean;
   readonly box: { readonly current: CanvasBox | null };
-  /** Under which the view is remembered. */
+  /** The key of the remembered view state. */
   readonly name: string;
 }
 
@@ -100,7 +100,7 @@ function LiveCanvas({ flow: { session }, dark, box, name }: LiveCanvasProps): JS
   );
 }
 
-/** Says that this is no live flow, and offers to make it one. */
+/** A bar that marks the flow as a saved view and offers to run its cells. */
 function SavedBar({ saved, isWaiting, isRunning, error, run }: OutputViewProps): JSX.Element {
   const state = isRunning
     ? 'Running cells…'

@@ -1,4 +1,4 @@
-/** Looks for the flow of an output in the kernel beside it, again whenever that may have changed. */
+/** Connects a flow output to its widget in the kernel, and reconnects when the kernel changes. */
 
 import type { ISessionContext } from '@jupyterlab/apputils';
 import { Link, type LinkListener } from './link.js';
@@ -20,7 +20,7 @@ export class Connection {
     return this.link?.state === 'live' ? this.link : null;
   }
 
-  /** Asked, and not yet answered: the kernel starts or is busy. */
+  /** The request is pending because the kernel is starting or busy. */
   get isWaiting(): boolean {
     return this.link?.state === 'waiting';
   }
@@ -30,7 +30,7 @@ export class Connection {
     return this.link?.state === 'lost' ? this.link : null;
   }
 
-  /** Names the widget that the output refers to. */
+  /** Sets the id of the output's widget. */
   look(widget: string): void {
     if (widget === this.widget) return;
     this.widget = widget;
@@ -43,7 +43,7 @@ export class Connection {
     this.link?.leave(this.own);
   }
 
-  /** What the link calls; each output has one of its own. */
+  /** The listener that this output registers with the link. */
   private readonly own: LinkListener = {
     onState: () => {
       if (this.link?.state === 'unheard') this.seek();
@@ -58,7 +58,7 @@ export class Connection {
   };
 
   private onConnection(): void {
-    // a flow that was found asks by itself for what it missed
+    // a connected flow resynchronizes by itself
     if (this.context.session?.kernel?.connectionStatus === 'connected' && !this.flow) this.seek();
   }
 

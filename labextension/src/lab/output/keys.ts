@@ -1,4 +1,4 @@
-/** The keys that work everywhere in JupyterLab (save, side bars, command palette), in a canvas under a cell. */
+/** Forwards JupyterLab's global shortcuts (save, sidebars, palette) from a canvas in a cell. */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { chordOf } from '../../canvas/shortcuts.js';
@@ -15,7 +15,7 @@ export function passKeysOn({ shell }: JupyterFrontEnd): void {
       offer.preventDefault();
       return;
     }
-    // seen from the document's panel, the keys of cells are out of reach
+    // dispatched on the panel, the key cannot trigger cell shortcuts
     const panel = [...shell.widgets('main')].find(({ node }) => node.contains(canvas));
     if (panel && !panel.node.dispatchEvent(new KeyboardEvent('keydown', key)))
       offer.preventDefault();

@@ -1,4 +1,4 @@
-/** A flow that a kernel has, as this page knows it: one for all outputs that show it. */
+/** This page's link to a flow in a kernel, shared by all outputs that show the flow. */
 
 import type { Kernel } from '@jupyterlab/services';
 import type { PartialJSONObject } from '@lumino/coreutils';
@@ -7,20 +7,20 @@ import { listen } from '../../widget/model.js';
 import { FlowSession } from '../../widget/session.js';
 import { PageModel } from './pageModel.js';
 
-/** A kernel with nothing to do that has not answered for so long has not heard us. */
+/** An idle kernel that has not answered by then did not receive the request. */
 const PATIENCE_MS = 8000;
 
 /**
- * `waiting`: the kernel starts or is busy. `unknown`: it does not have the flow. `lost`: it ended
- * with the flow, which can still be read. `unheard`: it is to be asked again.
+ * `waiting`: the kernel is starting or busy. `unknown`: it does not have the flow. `lost`: it died,
+ * but the flow is still readable. `unheard`: the request must be repeated.
  */
 export type LinkState = 'waiting' | 'live' | 'unknown' | 'lost' | 'unheard';
 
 export interface LinkListener {
   onState(): void;
-  /** The person at this page changed the flow. */
+  /** Called when this page's user edits the flow. */
   onEdit(): void;
-  /** The kernel says what outputs are to keep after an edit; `own`: one of this page. */
+  /** Called with the output data to store after an edit; `own` if this page made the edit. */
   onOutput(data: PartialJSONObject, own: boolean): void;
 }
 
@@ -98,7 +98,7 @@ export class Link {
   }
 
   private enter(state: LinkState): void {
-    if (state === this.state && state !== 'live') return; // a live one tells of its node types, too
+    if (state === this.state && state !== 'live') return; // `live` repeats when the node types arrive
     this.state = state;
     if (state !== 'waiting' && state !== 'live') this.forget();
     for (const listener of [...this.listeners]) listener.onState();

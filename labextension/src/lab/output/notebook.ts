@@ -1,4 +1,4 @@
-/** What an output uses of the notebook or console that it stands in; their packages are not needed for that. */
+/** Accesses the notebook or console that contains an output, without importing their packages. */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import type { ISessionContext } from '@jupyterlab/apputils';
@@ -34,7 +34,7 @@ interface Cells {
   deselectAll(): void;
 }
 
-/** The cells of a notebook; null for a console: it has other things in it. */
+/** The cells of a notebook; null for a console. */
 export function cellsOf({ content }: Surroundings): Cells | null {
   return content && 'activeCellIndex' in content ? (content as Cells) : null;
 }
@@ -51,10 +51,10 @@ export function surroundingsOf(shell: JupyterFrontEnd.IShell, node: Node): Surro
 }
 
 /**
- * Writes data into an output as it is stored, without drawing the output anew.
+ * Updates an output's stored data without rendering it again.
  *
- * JupyterLab's own way (`IMimeModel.setData`) takes the output out of the shared notebook and puts in
- * another: all who have the notebook open would lose their canvas with each edit of one of them.
+ * `IMimeModel.setData` replaces the output in the shared notebook, so every edit would destroy the
+ * canvas of all collaborators.
  */
 export function storeOutput(notebook: Surroundings, node: Node, data: PartialJSONObject): void {
   const cell = cellOf(notebook, node);
@@ -73,7 +73,7 @@ export function storeOutput(notebook: Surroundings, node: Node, data: PartialJSO
   if (notebook.context) notebook.context.model.dirty = true;
 }
 
-/** An edit reaches the output a moment later; who closes the notebook before is asked all the same. */
+/** Marks the notebook dirty now, so that closing it prompts even before the output is updated. */
 export function markChanged({ context }: Surroundings): void {
   if (context && !context.model.collaborative) context.model.dirty = true;
 }
@@ -84,7 +84,7 @@ interface Outputs {
   ): { get(key: string): unknown; set(key: string, value: unknown): void } | undefined;
 }
 
-/** Runs all cells from the first to that of an output; returns what went wrong, empty when nothing did. */
+/** Runs all cells up to and including an output's cell. Returns the error text, or empty. */
 export async function runCellsTo(
   app: JupyterFrontEnd,
   notebook: Surroundings,
@@ -106,9 +106,9 @@ export async function runCellsTo(
   return '';
 }
 
-/** Whether an output comes of a cell that runs now, so that the kernel has what it shows. */
+/** Whether an output's cell is running now, which means that the kernel has its flow. */
 export function isFresh(surroundings: Surroundings, node: Node): boolean {
-  if (!cellsOf(surroundings)) return true; // a console shows nothing of before
+  if (!cellsOf(surroundings)) return true; // a console has no saved outputs
   const cell: Partial<YCodeCell> | undefined = cellOf(surroundings, node)?.model.sharedModel;
   // JupyterLab 4.2 has no execution state
   return cell?.executionState ? cell.executionState === 'running' : cell?.execution_count === null;

@@ -1,8 +1,8 @@
 /**
- * Outputs of older versions refer to a widget, and hold a picture beside it, but no data to draw.
+ * Shows the SVG fallback for flow outputs of older versions, which have a widget but no data.
  *
- * JupyterLab shows the widget, and where its kernel is gone the text "model not found". The renderers
- * of widgets in notebooks get one more step: where no widget came of a flow, its picture stands.
+ * Without a kernel, JupyterLab would show "model not found". This wraps the widget renderers of
+ * notebooks to show the image instead.
  */
 
 import type { IRenderMime } from '@jupyterlab/rendermime-interfaces';
@@ -10,7 +10,7 @@ import type { IRenderMimeRegistry } from '@jupyterlab/rendermime';
 import { textOf } from '../../model/entry.js';
 import { pictureOf, WIDGET_MIME } from './savedFlow.js';
 
-/** How Python writes a flow as a line of text. */
+/** The start of a flow's Python `repr`. */
 const FLOW_TEXT = '<Flow "';
 
 export function showOlderPictures(rendermime: IRenderMimeRegistry): void {
@@ -24,7 +24,7 @@ function withPicture(renderer: IRenderMime.IRenderer): IRenderMime.IRenderer {
   renderer.renderModel = async model => {
     await render(model);
     const svg = textOf(model.data['image/svg+xml']);
-    const isEmpty = renderer.node.childElementCount === 0; // text alone: an error, or what is awaited
+    const isEmpty = renderer.node.childElementCount === 0; // only text: an error or a loading message
     if (!isEmpty || !svg || !textOf(model.data['text/plain']).startsWith(FLOW_TEXT)) return;
     const picture = Object.assign(document.createElement('img'), { src: pictureOf(svg) });
     picture.alt = textOf(model.data['text/plain']);

@@ -13,27 +13,27 @@ import type { WidgetModel } from '../../widget/model.js';
 const TARGET = 'vgd.canvas';
 
 /**
- * A kernel that is just started again may never answer JupyterLab's wish for a thread, which all comms
- * of a target share and wait for. The main thread will do then.
+ * A restarting kernel may never answer JupyterLab's request for a subshell, which all comms of a
+ * target wait for. After this timeout, the main shell is used.
  */
 const THREAD_MS = 3000;
 
 type Callback = (...values: unknown[]) => void;
 
-/** JupyterLab's comm has a thread of the kernel, so that it is heard while a cell runs. */
+/** JupyterLab's comm uses a subshell, so that the kernel answers while a cell runs. */
 interface ThreadedComm extends Kernel.IComm {
   readonly subshellStarted?: Promise<void>;
 }
 
 export class PageModel implements WidgetModel {
-  /** By this the session hears that the kernel restarts or cannot be reached. */
+  /** Lets the session detect that the kernel is restarting or unreachable. */
   readonly widget_manager: { readonly kernel: Kernel.IKernelConnection };
   private readonly comm: ThreadedComm;
-  /** The kernel knows of the comm: one that restarts has forgotten it. */
+  /** The kernel has this comm; false after a restart. */
   private isOpen = false;
   /** A kernel without subshells reads only this channel while a cell runs (`notebook/comms.py`). */
   private usesControl = false;
-  /** What is said before the kernel can be asked. */
+  /** Messages that are queued until the comm is open. */
   private early: (() => void)[] | null = [];
   private readonly traits = new Map<string, unknown>();
   private readonly callbacks = new Map<string, Set<Callback>>();

@@ -1,4 +1,4 @@
-/** The flow that a notebook keeps in an output, as data and as a picture (`vgd_kernel/notebook/output.py`). */
+/** Reads the flow data and image saved in a notebook output (`vgd_kernel/notebook/output.py`). */
 
 import type { IRenderMime } from '@jupyterlab/rendermime-interfaces';
 import { isObject, textOf, type Entry } from '../../model/entry.js';
@@ -7,7 +7,7 @@ import { checkEntries } from '../../model/parse.js';
 export const FLOW_MIME = 'application/vnd.visualgriddev.flow+json';
 export const WIDGET_MIME = 'application/vnd.jupyter.widget-view+json';
 
-/** The version of the data that we know. */
+/** The supported format version. */
 const VERSION = 1;
 
 const HEIGHT_PX = 420;
@@ -15,12 +15,12 @@ const HEIGHT_PX = 420;
 export interface SavedFlow {
   readonly title: string;
   readonly height: number;
-  /** Null: only the picture can be shown; `reason` says why. */
+  /** Null if only the image can be shown; `reason` says why. */
   readonly entries: readonly Entry[] | null;
   readonly reason: string;
-  /** Address of the picture; empty when there is none. */
+  /** The image's data URL, or empty. */
   readonly picture: string;
-  /** Id of the widget, by which a kernel knows the flow; empty when the notebook ran without a page. */
+  /** The widget id of the flow in its kernel; empty if the notebook ran headless. */
   readonly widget: string;
 }
 
@@ -39,7 +39,7 @@ export function readSaved({ data }: IRenderMime.IMimeModel): SavedFlow {
   };
 }
 
-/** As an image a picture runs no scripts, whoever made the notebook. */
+/** Returns a data URL. In an `<img>`, an SVG from an untrusted notebook cannot run scripts. */
 export function pictureOf(svg: string): string {
   return `data:image/svg+xml;charset=utf-8,${encodeURIComponent(svg)}`;
 }

@@ -1,4 +1,6 @@
-/** Saves of a notebook, one after the other: JupyterLab takes two at once for a change on disk. */
+/**
+ * Serializes a notebook's saves, since JupyterLab mistakes concurrent ones for a change on disk.
+ */
 
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 
@@ -11,7 +13,7 @@ export class Saves {
   beganAt = 0;
   private waiting = 0;
 
-  /** From now on every save of the notebook takes its turn, whoever asks for it. */
+  /** Wraps `context.save`, so that every save is queued. */
   private constructor(private readonly context: Context) {
     const save = context.save.bind(context);
     let last: Promise<unknown> = Promise.resolve();
@@ -22,7 +24,7 @@ export class Saves {
         this.beganAt = Date.now();
         return save();
       });
-      last = own.catch(() => undefined); // who asked hears of it
+      last = own.catch(() => undefined); // the caller gets the error
       return own;
     };
   }
@@ -34,7 +36,7 @@ export class Saves {
     return saves;
   }
 
-  /** Saves once more, unless a save that has not begun will do it. */
+  /** Saves again, unless a save is already queued. */
   again(): void {
     if (this.waiting === 0) void this.context.save();
   }

@@ -1,9 +1,8 @@
 /**
- * Keeps the widgets of flows out of the state of widgets that a notebook may save.
+ * Removes flow widgets from the widget state that a notebook saves.
  *
- * With "Save Widget State Automatically" JupyterLab writes all widgets into the notebook. A page that
- * nbconvert makes of it then shows the widget of a flow, which does nothing without its kernel, in
- * place of the picture beside it.
+ * With "Save Widget State Automatically", JupyterLab writes all widgets into the notebook. An
+ * nbconvert export would then show the flow's widget, which needs a kernel, instead of its image.
  */
 
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
@@ -19,7 +18,7 @@ interface NotebookModel {
   deleteMetadata(key: string): void;
 }
 
-/** The widgets of a notebook without those of flows, which alone know their own id. */
+/** Returns the widget state without flow widgets, which are recognized by `own_id`. */
 export function withoutFlows(widgets: unknown): JSONValue | undefined {
   const saved = isObject(widgets) ? widgets[STATE_MIME] : null;
   const models = isObject(saved) && isObject(saved['state']) ? saved['state'] : {};
@@ -37,7 +36,7 @@ export function withoutFlows(widgets: unknown): JSONValue | undefined {
 }
 
 export function saveNoFlowWidgets(context: DocumentRegistry.Context): void {
-  // the manager of widgets writes them at this signal, too: who connects later is called after it
+  // connect after the widget manager, which writes the state on the same signal
   void context.ready.then(() => {
     const model = context.model as unknown as NotebookModel;
     context.saveState.connect((_context, state) => {

@@ -1,4 +1,4 @@
-/** Names with their values. */
+/** A description list of names and values. */
 
 import type { JSX } from 'react';
 

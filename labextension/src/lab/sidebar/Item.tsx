@@ -1,20 +1,20 @@
-/** A row of the panel that unfolds: a deployment or a worker. */
+/** An expandable sidebar row for a deployment, worker or job. */
 
 import { useState, type JSX, type ReactNode } from 'react';
 import { Icon } from '../../canvas/icons.js';
 
 export function Item(props: {
   readonly name: string;
-  /** Colours the dot and is read out. */
+  /** Colors the dot and is read by screen readers. */
   readonly state: string;
-  /** A figure at the end of the row. */
+  /** A metric at the end of the row. */
   readonly figure: string;
   readonly about: ReactNode;
-  /** Why it is in its state; empty when that is plain. */
+  /** The reason for the state, or empty. */
   readonly reason: string;
-  /** What is in sight below the row, folded or not. */
+  /** Shown below the row, even when it is collapsed. */
   readonly below?: ReactNode;
-  /** What is in sight below the reason. */
+  /** Shown below the reason. */
   readonly after?: ReactNode;
   readonly testId: string;
   readonly children: ReactNode;

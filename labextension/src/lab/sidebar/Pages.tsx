@@ -1,9 +1,9 @@
-/** What an unfolded item shows, one page at a time. */
+/** The tabbed pages of an expanded sidebar item. */
 
 import { useState, type JSX, type ReactNode } from 'react';
 
 export function Pages(props: {
-  /** Whose pages they are, for screen readers. */
+  /** The item's name, for screen readers. */
   readonly of: string;
   readonly pages: readonly (readonly [id: string, title: string, page: () => ReactNode])[];
 }): JSX.Element {

@@ -1,4 +1,4 @@
-/** Why the server did not do what a person asked for. */
+/** Shows the error of a failed change request. */
 
 import type { JSX } from 'react';
 import type { Change } from './useChange.js';

@@ -1,4 +1,4 @@
-/** A button that removes something, after a question; meanwhile it takes the place of the others. */
+/** A Remove button with an inline confirmation that replaces the neighboring buttons. */
 
 import { useState, type JSX, type ReactNode } from 'react';
 import { useIsGuest } from './store.js';

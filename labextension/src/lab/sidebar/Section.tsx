@@ -1,11 +1,11 @@
-/** A part of a panel with a title that stays in sight, and what the server did not tell. */
+/** A sidebar section with a sticky title, and the panel's connection status. */
 
 import type { JSX, ReactNode } from 'react';
 import type { Side } from './store.js';
 
 export function Section(props: {
   readonly title: string;
-  /** How many there are; with none `empty` is shown. */
+  /** The number of items; `empty` is shown for 0. */
   readonly count: number;
   readonly empty: ReactNode;
   readonly tool?: ReactNode;
@@ -24,10 +24,10 @@ export function Section(props: {
   );
 }
 
-/** Says that the server does not answer, or that it has not yet. */
+/** Shows that the panel is loading or that the server is not responding. */
 export function Answering(
   props: Pick<Side, 'known' | 'lost'> & {
-    /** What else is wrong. */
+    /** Another error to show. */
     readonly problem?: string;
   }
 ): JSX.Element {

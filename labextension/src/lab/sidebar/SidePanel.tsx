@@ -1,4 +1,4 @@
-/** A panel in JupyterLab's side bar; its store asks the server only while it can be seen. */
+/** A JupyterLab sidebar panel whose store polls only while the panel is visible. */
 
 import type { ILayoutRestorer, JupyterFrontEnd } from '@jupyterlab/application';
 import { ReactWidget, type ICommandPalette } from '@jupyterlab/apputils';

@@ -1,10 +1,10 @@
-/** Something that is looked up again and again while somebody sees it. */
+/** Polls a function at an interval, and discards stale results. */
 
 import { reasonOf } from '../../model/reason.js';
 
 export const EVERY_MS = 2000;
 
-/** Between two looks at a server that does not answer. */
+/** The polling interval after a failure. */
 export const AFTER_FAILURE_MS = 5000;
 
 export class Repeated {
@@ -13,9 +13,9 @@ export class Repeated {
   private turn = 0;
 
   /**
-   * @param look Looks things up and returns what takes them in; that is not called when a later
-   *   look was begun meanwhile.
-   * @param fail Hears why a look failed.
+   * §param poll Fetches data and returns a function that applies it, which is not called if a later
+   * poll has started.
+   * §param fail Called with the error text of a failed poll.
    */
   constructor(
     private readonly look: () => Promise<() => void>,
@@ -28,14 +28,14 @@ export class Repeated {
     void this.now();
   }
 
-  /** What is being looked up is not taken in any more. */
+  /** Stops polling and discards the pending result. */
   pause(): void {
     this.wanted = false;
     this.turn += 1;
     if (this.timer !== null) clearTimeout(this.timer);
   }
 
-  /** Looks at once, and goes on from there. */
+  /** Polls immediately and restarts the interval. */
   async now(): Promise<void> {
     const turn = (this.turn += 1);
     if (this.timer !== null) clearTimeout(this.timer);

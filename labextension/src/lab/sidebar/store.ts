@@ -1,4 +1,4 @@
-/** What a panel of the side bar shows, looked up while it is seen. */
+/** The base store of the panels: polls the server while the panel is visible. */
 
 import { createContext, useContext, useSyncExternalStore } from 'react';
 import { parsePermissions } from '../../model/spaces.js';
@@ -7,19 +7,19 @@ import { Repeated } from './repeated.js';
 
 export type Requests = Pick<Api, 'request' | 'address'> & Partial<Pick<Api, 'space'>>;
 
-/** What every panel knows beside its own facts. */
+/** The state that all panels have in addition to their data. */
 export interface Side {
   /** The server has answered once. */
   readonly known: boolean;
-  /** Why it does not answer now; empty: it does. What is shown is how it was before. */
+  /** The error of the last poll, or empty. While it is set, the data is stale. */
   readonly lost: string;
-  /** The panel can be seen. */
+  /** The panel is visible. */
   readonly seen: boolean;
-  /** What the person may do: `jobs:run`, `deployments:change`. */
+  /** The user's permissions, such as `jobs:run` and `deployments:change`. */
   readonly permissions: ReadonlySet<string>;
 }
 
-/** Asks the server again and again, which does not count as somebody being there. */
+/** A GET request for polling, which does not count as user activity. */
 export type Glance = (path: readonly string[]) => Promise<unknown>;
 
 const UNKNOWN: Side = { known: false, lost: '', seen: false, permissions: new Set() };
@@ -36,8 +36,8 @@ export class SideStore<Facts extends object> {
   );
 
   /**
-   * @param facts What is shown before the server has answered.
-   * @param lookUp Asks the server for the facts.
+   * §param facts The initial data.
+   * §param lookUp Fetches the data from the server.
    */
   constructor(
     readonly api: Requests,
@@ -54,7 +54,7 @@ export class SideStore<Facts extends object> {
     return () => this.listeners.delete(listener);
   };
 
-  /** Looks while it is seen, and no more when it is not. */
+  /** Starts or stops polling when the panel's visibility changes. */
   show(seen: boolean): void {
     if (seen === this.side.seen) return;
     this.set({ seen });
@@ -62,19 +62,19 @@ export class SideStore<Facts extends object> {
     else this.repeated.pause();
   }
 
-  /** Has the server change something, shows what came of it, and returns its answer. */
+  /** Sends a change request, refreshes the data and returns the response. */
   async change(method: string, path: readonly string[], body?: unknown): Promise<unknown> {
     const answer = await this.api.request(method, path, body);
     await this.repeated.now();
     return answer;
   }
 
-  /** Looks again at once, because something else is to be looked up. */
+  /** Polls immediately, for example after the query has changed. */
   protected refresh(): void {
     void this.repeated.now();
   }
 
-  /** Takes in facts that did not come of looking. */
+  /** Merges in data that did not come from a poll. */
   protected keep(facts: Partial<Facts>): void {
     this.facts = { ...this.facts, ...facts };
     this.set({});
@@ -99,7 +99,7 @@ export class SideStore<Facts extends object> {
   }
 }
 
-/** Around a thing that is shared with the person: what they may do with it. */
+/** The user's permissions on the enclosing shared item; null outside of one. */
 export const GuestContext = createContext<ReadonlySet<string> | null>(null);
 
 export function useIsGuest(): boolean {

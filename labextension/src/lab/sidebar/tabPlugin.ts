@@ -1,4 +1,4 @@
-/** A panel as a tab of the main area, with its command and its launcher card. */
+/** Creates a plugin that shows a panel as a main-area tab, with a command and a launcher card. */
 
 import {
   ILayoutRestorer,

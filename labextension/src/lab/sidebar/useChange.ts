@@ -1,4 +1,4 @@
-/** One change that a person asks of the server: whether it is under way, and why it was refused. */
+/** A hook that sends change requests and tracks their busy and error state. */
 
 import { useCallback, useState } from 'react';
 import { reasonOf } from '../../model/reason.js';

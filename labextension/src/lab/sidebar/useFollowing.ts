@@ -1,8 +1,8 @@
-/** A list that grows at its end stays there, unless a person has scrolled away from it. */
+/** A hook that keeps a growing list scrolled to its end, unless the user has scrolled away. */
 
 import { useLayoutEffect, useRef, type RefObject, type UIEvent } from 'react';
 
-/** Pixels from the end that still count as there. */
+/** The distance in pixels that still counts as the end. */
 const NEAR = 20;
 
 export function useFollowing<Box extends HTMLElement>(

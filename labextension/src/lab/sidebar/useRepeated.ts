@@ -1,13 +1,13 @@
-/** Looks something up again and again while the panel is seen. */
+/** A hook that polls while the panel is visible. */
 
 import { useEffect, useState } from 'react';
 import { Repeated } from './repeated.js';
 import { useSide, type SideStore } from './store.js';
 
 /**
- * @param look See `Repeated`; another function begins anew.
- * @param again False: what was found once does not change.
- * @returns Why the last look failed; empty: it did not.
+ * §param poll See `Poller`. A new function restarts the polling.
+ * §param again If false, polling stops after the first success.
+ * §returns The error of the last poll, or empty.
  */
 export function useRepeated<Facts extends object>(
   store: SideStore<Facts>,

@@ -1,4 +1,4 @@
-/** The starter flows, on a document that has nothing in it: one click, and it runs. */
+/** The gallery of starter flows on an empty document. A click loads and runs one. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { useEditor, useSnapshot } from '../../canvas/context.js';
@@ -23,7 +23,7 @@ export function Gallery({ list, unpack, takeChosen }: GalleryProps): JSX.Element
     setOpening(starter.name);
     try {
       const flow = await unpack(starter.name);
-      if (!isBlank(store.getSnapshot().entries)) return; // somebody has begun meanwhile
+      if (!isBlank(store.getSnapshot().entries)) return; // the user has started editing
       store.change(writer => {
         writer.replace(flow);
       });
@@ -79,7 +79,7 @@ export function Gallery({ list, unpack, takeChosen }: GalleryProps): JSX.Element
   );
 }
 
-/** At most one tab, with nothing on it: a starter takes the place of nobody's work. */
+/** True for at most one empty tab, so that a starter never overwrites any work. */
 function isBlank(entries: readonly Entry[]): boolean {
   return entries.length <= 1 && entries.every(entry => isTab(entry) && !entry['info']);
 }

@@ -26,7 +26,7 @@ export const startersPlugin: JupyterFrontEndPlugin<void> = {
           palette?.addItem({ command, category: CATEGORY, args: { isPalette: true } });
         }
       },
-      () => undefined // without the server's extension nothing would run
+      () => undefined // starters need the server extension
     );
   }
 };

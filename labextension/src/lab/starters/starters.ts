@@ -14,12 +14,12 @@ export async function listStarters(api: Api): Promise<Starter[]> {
   return (answer as Rest.Responses['listStarters']).starters;
 }
 
-/** What a person should know before choosing it. */
+/** Describes a starter's prerequisites. */
 export function needsOf({ needs, install }: Starter): string {
   return install ? `First run ${install}. ${needs}` : needs;
 }
 
-/** Writes its files into a folder and returns its flow. A file that is there stays as it is. */
+/** Writes a starter's files into a folder, skipping existing ones, and returns its flow. */
 export async function unpack(
   api: Api,
   contents: Contents.IManager,

@@ -1,7 +1,6 @@
 /**
- * The arguments of what another field has chosen, such as a tool: a form from its schema.
- *
- * The schema is kept in the node's `fields`, so that opening the form reaches nobody.
+ * A form for the arguments of the tool that another field selects, generated from its schema. The
+ * schema is cached in the node's `fields`, so that opening the form makes no request.
  */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
@@ -12,7 +11,7 @@ import { Fields, type FeatureControlProps } from '../../../canvas/form/Fields.js
 import { JsonInput } from '../../../canvas/form/JsonInput.js';
 import { useChoices } from '../../../canvas/form/useChoices.js';
 
-/** After the choice has changed; a name that is being typed asks nobody. */
+/** Debounce delay, so that typing a name makes no requests. */
 const SETTLED_MS = 600;
 
 type ArgumentsProps = FeatureControlProps<'arguments'>;
@@ -84,7 +83,7 @@ export function ArgumentsInput(props: ArgumentsProps): JSX.Element {
   );
 }
 
-/** Values that the new schema does not name go, as nobody could see or remove them. */
+/** Drops values that the new schema lacks, because the user could neither see nor remove them. */
 function take(schema: JsonObject, { field, value, onDraft }: ArgumentsProps): void {
   const known = objectOf(schema['properties']);
   const staying = Object.entries(objectOf(value)).filter(([name]) => Object.hasOwn(known, name));

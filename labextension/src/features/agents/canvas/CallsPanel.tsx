@@ -1,4 +1,4 @@
-/** The messages whose calls have failed, to send again or drop, and the recent calls. */
+/** The Calls panel: the dead-letter queue, with Resend and Discard, and the recent calls. */
 
 import { useState, type JSX, type ReactNode } from 'react';
 import {
@@ -15,7 +15,7 @@ import { askOrSay, useAnswer } from '../../../canvas/watch/asking.js';
 
 const EVERY_MS = 1000;
 
-/** Letters, and calls, that are drawn at once. */
+/** Page size for dead letters and calls. */
 const PAGE = 30;
 
 type Decide = (question: 'calls.again' | 'calls.drop', ids: string[] | null) => void;
@@ -104,7 +104,7 @@ function Letter({ letter, decide }: { letter: DeadLetter; decide: Decide }): JSX
   );
 }
 
-/** Dropping cannot be undone, so it asks once more. */
+/** Resend and Discard buttons. Discarding cannot be undone, so it needs confirmation. */
 function Decisions({ ids, decide }: { ids: string[] | null; decide: Decide }): JSX.Element {
   const [isSure, setSure] = useState(false);
   const all = ids ? '' : ' all';
@@ -136,7 +136,7 @@ function Decisions({ ids, decide }: { ids: string[] | null; decide: Decide }): J
   );
 }
 
-/** A call as one line that unfolds to its attempts, drawn on the time that it took. */
+/** A call as a row that expands to a timeline of its attempts. */
 function Attempts({ call, children }: { call: Call; children: ReactNode }): JSX.Element {
   const share = (ms: number): string => `${(100 * ms) / Math.max(call.ms, 0.01)}%`;
   const count = call.attempts.length;

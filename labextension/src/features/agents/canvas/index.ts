@@ -1,4 +1,4 @@
-/** Offering a flow to other programs, and calling their tools and agents. */
+/** Registers the "Publish as" commands, the Calls panel and the control for tool arguments. */
 
 import type { CanvasFeature } from '../../../canvas/features.js';
 import { ArgumentsInput } from './ArgumentsInput.js';

@@ -1,4 +1,4 @@
-/** *Publish as*: switches that let others call the tab or subflow that is shown. */
+/** The "Publish as" commands, which expose the current tab or subflow over MCP, A2A or HTTP. */
 
 import { tabOf, type Entry } from '../../../model/entry.js';
 import { addOffer, offerOf, type OfferedProtocol } from '../model/offering.js';

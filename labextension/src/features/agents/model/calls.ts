@@ -1,4 +1,4 @@
-/** Calls to other services with their attempts, and dead letters, as a run tells of them. */
+/** Parses a run's outgoing calls, their attempts, and its dead letters. */
 
 import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
 
@@ -18,7 +18,7 @@ export interface Call {
   readonly traceId: string;
   readonly ms: number;
   readonly attempts: readonly Attempt[];
-  /** Tells it from all others. */
+  /** Unique among all calls. */
   readonly key: string;
 }
 

@@ -1,4 +1,4 @@
-/** *Publish as*: the nodes that make a tab or subflow something that others call. */
+/** Adds the offer and tool nodes that publish a tab or subflow ("Publish as"). */
 // Python has the same rule in `vgd_kernel/features/agents/notebook/flow_methods.py`.
 
 import { addWire, newEntry } from '../../../model/commands.js';
@@ -37,7 +37,7 @@ export function offerOf(
   return offers.find(entry => tabOf(entry) === place.id && !isOfSubflow(entries, entry));
 }
 
-/** The offer and the tool of a subflow stand on a tab, and have the subflow's name. */
+/** A subflow's offer and tool nodes are on a tab, and have the subflow's name. */
 function isOfSubflow(entries: readonly Entry[], node: Entry): boolean {
   return entries.some(entry => isSubflow(entry) && labelOf(entry) === node['name']);
 }
@@ -95,7 +95,7 @@ export function addOffer(
 
 interface Ends {
   readonly first: Entry;
-  /** Nodes and outputs whose messages are answers, and that do not return yet. */
+  /** The nodes and output ports that produce responses and are not wired to a return yet. */
   readonly ends: readonly (readonly [Entry, number])[];
 }
 

@@ -1,4 +1,4 @@
-/** The panels of AI flows: open questions and threads, and the chat. */
+/** Registers the Questions and Chat panels. */
 
 import type { CanvasFeature } from '../../../canvas/features.js';
 import { ANSWERING, nodesOf } from '../model/chat/ends.js';

@@ -1,4 +1,4 @@
-/** Open questions, and the threads of graphs with their checkpoints, as a run tells of them. */
+/** Parses a run's open questions, and its graph threads with their checkpoints. */
 
 import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
 
@@ -6,7 +6,7 @@ export interface OpenQuestion {
   readonly id: string;
   readonly node: string;
   readonly text: string;
-  /** Empty: any answer will do. */
+  /** Empty for a free-text answer. */
   readonly choices: readonly string[];
   readonly details: Json;
   readonly askedS: number;
@@ -28,9 +28,9 @@ export interface Checkpoint {
   readonly step: number;
   /** The nodes that run next; none at an end. */
   readonly next: readonly string[];
-  /** One of them waits for a person here. */
+  /** One of them is waiting for a human answer. */
   readonly asks: boolean;
-  /** False for those that a step back has left behind. */
+  /** False if superseded by a rerun from an earlier step. */
   readonly isCurrent: boolean;
   readonly timeS: number;
 }

@@ -1,4 +1,4 @@
-/** The chat as a page of its own; its twin is `vgd_kernel/features/ai/nodes/_chat_page.py`. */
+/** The standalone chat page, served by `vgd_kernel/features/ai/nodes/_chat_page.py`. */
 
 import { createRoot } from 'react-dom/client';
 import './style.css';

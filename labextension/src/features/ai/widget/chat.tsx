@@ -1,4 +1,4 @@
-/** The chat under a cell, which `loader.ts` fetches; its twin is `notebook/chat_widget.py`. */
+/** The chat widget for cell outputs, loaded by `loader.ts`; see `notebook/chat_widget.py`. */
 
 import { createRoot } from 'react-dom/client';
 import './style.css';
@@ -29,7 +29,7 @@ function render({ model, el, signal }: Props): () => void {
     }
   });
   const ask: AskChat = (name, args = {}) => asking.ask('chat', { name, args });
-  let ofKernel = ''; // not told back: the kernel's code may have gone on to another one
+  let ofKernel = ''; // not echoed to the kernel, whose code may have switched conversations since
   const store = createChatStore({
     ask,
     waitS: WAIT_S,

@@ -1,4 +1,4 @@
-/** The conversation with the Assistant, or how to set up its model. */
+/** The Assistant panel: the conversation, or instructions for setting up a model. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { useEditor, useLive, useSnapshot } from '../../../canvas/context.js';
@@ -24,7 +24,7 @@ interface Model {
   readonly label: string;
 }
 
-/** The models to choose from, or a text that says why they are not known. */
+/** The available models, or a message that explains why they are unknown. */
 function useModels(): readonly Model[] | string {
   const { host, store, palette, scope } = useEditor();
   const [models, setModels] = useState<readonly Model[] | string>('Loading…');

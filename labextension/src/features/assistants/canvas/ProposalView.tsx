@@ -1,4 +1,4 @@
-/** A proposal over the stage, to accept or reject. */
+/** An overlay that shows the Assistant's proposed changes, with Accept and Reject. */
 
 import { useEffect, useMemo, type JSX } from 'react';
 import { useEditor, useLive, useSnapshot } from '../../../canvas/context.js';
@@ -33,7 +33,7 @@ export function ProposalView({ dark }: { readonly dark: boolean }): JSX.Element 
       data-testid="proposal"
       tabIndex={-1}
       onKeyDown={event => {
-        event.stopPropagation(); // no key edits what cannot be seen
+        event.stopPropagation(); // shortcuts must not edit the hidden flow
       }}
     >
       <header>

@@ -1,4 +1,4 @@
-/** The canvases of this page that have an Assistant, each with its session once that is needed. */
+/** The registry of this page's canvases and their lazily created Assistant sessions. */
 
 import { useSyncExternalStore } from 'react';
 import type { Scope } from '../../../canvas/commands/command.js';
@@ -23,7 +23,7 @@ export function hasAssistant(host: Host): boolean {
   return host.capabilities.test === true && !host.readOnly;
 }
 
-/** Hears when a canvas opens or closes, or a session changes. */
+/** Calls the listener when a canvas opens or closes, or a session changes. */
 export function subscribe(listener: () => void): () => void {
   listeners.add(listener);
   return () => listeners.delete(listener);

@@ -1,4 +1,4 @@
-/** The Assistant: its panel, and its proposals over the stage. */
+/** Registers the Assistant's panel and its proposal overlay. */
 
 import type { CanvasFeature } from '../../../canvas/features.js';
 import { AssistantPanel } from './AssistantPanel.js';

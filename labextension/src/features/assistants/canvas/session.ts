@@ -17,7 +17,7 @@ export interface SessionState {
   /** What the request in progress is doing; empty if there is none. */
   readonly step: string;
   readonly proposal: Proposal | null;
-  /** The person allows sample values and error texts to be sent. */
+  /** The user allows sample values and error messages to be sent. */
   readonly samples: boolean;
 }
 
@@ -154,7 +154,7 @@ export class Session {
     return this.scope().host.ask(`assistant.${name}`, args as JsonObject) as Promise<Answer>;
   }
 
-  /** A kernel that is gone has nothing left to cancel or to close. */
+  /** Ignores failures: a dead kernel has nothing to cancel or close. */
   private notify(name: string, args: object): void {
     this.ask(name, args).catch(() => undefined);
   }

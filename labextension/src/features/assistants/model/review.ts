@@ -1,4 +1,4 @@
-/** What accepting a proposal would do to the flow as it is now. */
+/** Merges a proposal into the current flow, and lists the changes and conflicts for review. */
 
 import { sameJson, tabOf, textOf, type Entry, type Json } from '../../../model/entry.js';
 import type { Palette } from '../../../model/palette.js';
@@ -65,7 +65,7 @@ function settingsOf(entry: Entry, palette: Palette): FieldDifference[] {
   );
 }
 
-/** The list cuts long values short, but nobody should accept code that they cannot read. */
+/** Shows long values as line diffs, so that users can read all the code that they accept. */
 function inFull(field: FieldDifference): FieldDifference {
   const isLong = JSON.stringify(field.after ?? '').length > SHORT_VALUE;
   if (field.lines || !(isLong || textOf(field.after).includes('\n'))) return field;

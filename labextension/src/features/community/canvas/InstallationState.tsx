@@ -1,4 +1,4 @@
-/** How far an installation is, with a button that cancels it; at its end, what went wrong. */
+/** The progress of a package installation with a Cancel button, or its errors. */
 
 import type { JSX } from 'react';
 import { useEditor } from '../../../canvas/context.js';

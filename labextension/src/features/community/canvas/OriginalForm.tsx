@@ -1,9 +1,8 @@
 /**
- * A node's own edit dialog, drawn by Node-RED's editor in a frame.
- *
- * The frame is sandboxed without an origin and may load nothing by itself, so a package's page has
- * neither Jupyter's session nor the network. Its files come over the host's connection; the other
- * side of the port is `vgd_kernel/features/community/palette/form_frame.js`.
+ * Shows a node's original Node-RED edit dialog in an iframe. The iframe is sandboxed without an
+ * origin and cannot load anything, so a package has access to neither the Jupyter session nor the
+ * network. Its files come over the host's connection; the other end of the message port is
+ * `vgd_kernel/features/community/palette/form_frame.js`.
  */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
@@ -36,7 +35,7 @@ addEventListener('message', ({ data, ports, source }) => {
   try { vgd.start(); } catch (error) { ports[0].postMessage({ failed: String(error) }); }
 });</script>`;
 
-/** A page that has not shown its form by then never will. */
+/** Timeout for the form to appear. */
 const LIMIT_MS = 45_000;
 
 const NOT_FOUND = { status: 404, type: 'text/plain', body: '' };
@@ -47,7 +46,7 @@ const UNSET = Object.fromEntries(
 );
 
 export interface OriginalFormProps {
-  /** With what was typed into the generated form. */
+  /** Includes the values entered in the generated form. */
   readonly node: Entry;
   /** The form was saved. */
   readonly onSaved: () => void;
@@ -89,7 +88,7 @@ function OriginalForm({ node, onSaved, dark }: OriginalFormProps): JSX.Element {
   useEffect(() => {
     const { host, ui } = scope();
     if (!host.keepKeys || ui.large) return undefined;
-    ui.set({ large: true }); // below a cell the form would have a third of its height
+    ui.set({ large: true }); // in a cell output, the form would get only a third of its height
     return () => {
       ui.set({ large: false });
     };
@@ -119,7 +118,7 @@ function OriginalForm({ node, onSaved, dark }: OriginalFormProps): JSX.Element {
     }
   };
   const start = (frame: HTMLIFrameElement): void => {
-    if (port.current) return; // a frame that has left its page gets nothing more
+    if (port.current) return; // a frame that has navigated away gets no new port
     const { port1, port2 } = new MessageChannel();
     port.current = port1;
     port1.addEventListener('message', ({ data }: MessageEvent<unknown>) => {
@@ -183,7 +182,9 @@ function OriginalForm({ node, onSaved, dark }: OriginalFormProps): JSX.Element {
   );
 }
 
-/** Answers with a file; else the package's own routes do, while the flow runs. */
+/**
+ * Serves an editor file, or forwards the request to the package's routes if the flow is running.
+ */
 async function respond({ host, live }: Scope, node: Entry, request: JsonObject): Promise<Json> {
   const path = textOf(request['path']).split('?')[0] ?? '';
   try {
@@ -192,11 +193,11 @@ async function respond({ host, live }: Scope, node: Entry, request: JsonObject):
     if (!live.state().running) return NOT_FOUND;
     return await host.ask('node.do', { node: node.id, name: 'admin', args: request });
   } catch {
-    return NOT_FOUND; // forms do without their lists of choices
+    return NOT_FOUND; // forms work without their option lists
   }
 }
 
-/** Keeps the secrets, then writes the entries. */
+/** Stores the secrets, then writes the entries. */
 async function save({ host, store, actions }: Scope, saved: readonly SavedEntry[]): Promise<void> {
   const { byId } = store.getSnapshot();
   const before = ({ id, type }: SavedEntry): Entry => byId.get(id) ?? { id, type };

@@ -1,4 +1,4 @@
-/** The palette manager: what the flow lacks, what is installed, and a search of the registry. */
+/** The palette manager dialog: missing packages, installed packages and an npm search. */
 
 import { useEffect, useMemo, useState, type JSX, type ReactNode } from 'react';
 import { neededPackages, parsePackages, type Package } from '../model/community.js';
@@ -37,7 +37,7 @@ function PackagesDialog(): JSX.Element {
   useEffect(announcePalette, []); // a terminal may have installed something
   useEffect(() => {
     if (isObject(other) && other['state'] === 'running') {
-      void installing.follow(host, 'progress', {}, place); // begun on another page
+      void installing.follow(host, 'progress', {}, place); // started on another page
     }
   }, [other, installing, host, place]);
 
@@ -226,7 +226,7 @@ function Packages(props: {
   );
 }
 
-/** One package in the palette manager: its facts, and what can be done with it. */
+/** One package in the palette manager, with its details and actions. */
 function PackageRow(props: {
   readonly facts: Package;
   /** Its buttons. */
@@ -269,7 +269,7 @@ function PackageRow(props: {
   );
 }
 
-// Over the stage: the packages that the flow lacks, and one button that installs them.
+// A banner that lists the flow's missing packages, with an Install button.
 
 export function MissingPackages(): JSX.Element | null {
   const { store, palette, waiting, host, ui, scope } = useEditor();
@@ -286,7 +286,7 @@ export function MissingPackages(): JSX.Element | null {
     );
   }
   const arrived = new Set(installing.status?.installed.map(({ name }) => name));
-  const lacking = packages.filter(name => !arrived.has(name)); // their types may be on their way
+  const lacking = packages.filter(name => !arrived.has(name)); // types may still be loading
   if (lacking.length === 0 || lacking.join() === dismissed) return null;
   return (
     <div className="vgd-message vgd-missing" data-level="warn" data-testid="missing-packages">
@@ -334,7 +334,7 @@ export function MissingPackages(): JSX.Element | null {
   );
 }
 
-/** Installs what a flow lacks; a run in the kernel then takes the nodes that it had left out. */
+/** Installs a flow's missing packages, then restarts a kernel run to include the new nodes. */
 async function installForFlow(
   scope: () => Scope,
   installing: Installing,

@@ -1,3 +1,3 @@
-/** What other features may import. */
+/** The public API of the community feature for other features. */
 
 export { OPENING_PAGE, type PageRequest } from './events.js';

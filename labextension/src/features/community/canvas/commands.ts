@@ -48,7 +48,7 @@ async function openPage({ host, live }: Scope, { title, path, node }: FlowPage):
       new CustomEvent(OPENING_PAGE, { detail, cancelable: true })
     );
     if (isLeft && isObject(port)) {
-      // outside JupyterLab nobody stands between the browser and the flow's port
+      // outside JupyterLab there is no proxy, so link to the flow's port
       const root = textOf(port['root']).replaceAll(/^\/*|\/+$/g, '');
       const address = `http://localhost:${Number(port['port'])}${root && '/'}${root}${path}/`;
       const run = (): void => void window.open(address, '_blank', 'noopener');

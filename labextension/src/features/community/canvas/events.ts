@@ -1,9 +1,9 @@
-/** Events of the window by which a canvas reaches what is around it, and other canvases. */
+/** Window events that a canvas sends to JupyterLab and to other canvases. */
 
 import type { JsonObject } from '../../../model/entry.js';
 import { PALETTE_CHANGED } from '../../../canvas/host.js';
 
-/** A page of a flow is to be shown; who can show it cancels the event. */
+/** Requests a tab for a flow's page. The listener that handles it cancels the event. */
 export const OPENING_PAGE = 'vgd-opening-page';
 
 export interface PageRequest {

@@ -1,4 +1,4 @@
-/** The installation that a canvas follows; its banner and its dialogs show the same one. */
+/** Tracks a package installation, shared by a canvas's banner and dialogs. */
 
 import { useSyncExternalStore } from 'react';
 import { parseInstallation, type Installation } from '../model/community.js';
@@ -10,7 +10,7 @@ import type { Host } from '../../../canvas/host.js';
 import { announcePalette } from './events.js';
 
 export class Installing {
-  /** The last that was heard of it; null: there is none, or it was dismissed. */
+  /** The latest status; null if there is none or it was dismissed. */
   status: Installation | null = null;
   private place: JsonObject = {};
   private readonly listeners = new Set<() => void>();
@@ -25,9 +25,9 @@ export class Installing {
   };
 
   /**
-   * Asks a question that is answered with an installation, and follows that to its end.
+   * Sends a request that returns an installation, and polls until that ends.
    *
-   * @param place `{ space: true }` for the space of a hub.
+   * §param place `{ space: true }` for the space of a hub.
    */
   async follow(
     host: Host,
@@ -55,7 +55,7 @@ export class Installing {
   }
 
   cancel(host: Host): void {
-    host.ask('packages.cancel', this.place).catch(() => undefined); // who follows it hears the same
+    host.ask('packages.cancel', this.place).catch(() => undefined); // polling reports the same error
   }
 
   show(status: Installation | null): void {

@@ -1,4 +1,4 @@
-/** The answer to a question of the palette manager, asked again when its arguments change. */
+/** A hook that sends a palette manager request, and repeats it when its arguments change. */
 
 import { useEffect, useState } from 'react';
 import { isObject, type JsonObject } from '../../../model/entry.js';
@@ -6,7 +6,7 @@ import { reasonOf } from '../../../model/reason.js';
 import { useEditor } from '../../../canvas/context.js';
 
 export interface Answer {
-  /** Null until it has come, and when it failed. */
+  /** Null while loading and after a failure. */
   readonly value: Readonly<Record<string, unknown>> | null;
   readonly failed: string;
 }
@@ -14,8 +14,8 @@ export interface Answer {
 const WAITING: Answer = { value: null, failed: '' };
 
 /**
- * @param args Null: nothing is asked.
- * @param again Asks again when it changes; the old answer stays meanwhile.
+ * §param args Null sends no request.
+ * §param again Reloads when it changes; the old response stays until then.
  */
 export function useAnswer(question: string, args: JsonObject | null, again?: unknown): Answer {
   const { host } = useEditor();

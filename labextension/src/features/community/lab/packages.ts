@@ -1,11 +1,11 @@
-/** Questions of the palette manager in a document: the server answers them. */
+/** Forwards the palette manager's requests from a flow document to the server. */
 
 import { textOf, type Json, type JsonObject } from '../../../model/entry.js';
 import type { Api } from '../../../lab/api.js';
 
 export const PACKAGES = 'packages.';
 
-/** Those that are posted; the twin is `vgd_kernel/features/community/palette/questions.py`. */
+/** Requests that use POST; see `vgd_kernel/features/community/palette/questions.py`. */
 const CHANGING = new Set(['add', 'add-editor', 'cancel', 'remove']);
 
 export async function askPackages(api: Api, question: string, args: JsonObject): Promise<Json> {

@@ -1,4 +1,4 @@
-/** Packages of community nodes: what the palette manager says of them, and what a flow needs. */
+/** Parses community node packages, and finds a flow's missing packages and dashboards. */
 
 import { isObject, textOf, type Entry } from '../../../model/entry.js';
 import { missingTypes } from '../../../model/packages.js';
@@ -6,7 +6,7 @@ import type { Palette } from '../../../model/palette.js';
 
 export interface Package {
   readonly name: string;
-  /** Empty: the registry was not asked. */
+  /** Empty if the registry was not queried. */
   readonly version: string;
   readonly description: string;
   readonly licence: string;
@@ -16,7 +16,7 @@ export interface Package {
   readonly weekly: number | null;
   /** Why it cannot be installed. */
   readonly problem: string;
-  /** Install scripts that nobody has agreed to, each `package: command`. */
+  /** Install scripts that were not approved, each as `package: command`. */
   readonly skippedScripts: readonly string[];
 }
 
@@ -66,8 +66,9 @@ export function parseInstallation(data: unknown): Installation {
 }
 
 /**
- * The packages that a flow lacks, and the types of which no package is known. Where the table does
- * not explain every type, the list that Node-RED writes into an export counts too. The twin is
+ * Returns a flow's missing packages, and the node types without a known package.
+ *
+ * If some types are unknown, the module list of a Node-RED export is used too. Mirrors
  * `vgd_kernel/features/community/palette/known.py`.
  */
 export function neededPackages(

@@ -1,17 +1,17 @@
-/** What goes into a node's original form, and what of its answer may enter the flow. */
+/** Builds the input of a node's original Node-RED form, and validates its output. */
 
 import { isObject, textOf, type Entry, type Json } from '../../../model/entry.js';
 import type { Palette } from '../../../model/palette.js';
 
-/** What the canvas says of an entry; a form has no say in it. */
+/** Fields that the canvas owns; a form cannot change them. */
 const PLACE = new Set(['id', 'type', 'z', 'g', 'x', 'y', 'wires', 'vgd', 'credentials']);
 
 const TAB = 'original-form';
 
 export interface FormInput {
-  /** The node's own first, then those of the config nodes that it can name. */
+  /** The node's package, then those of the config nodes that it can reference. */
   readonly packages: readonly string[];
-  /** Config types that it can name and that are ours. */
+  /** Built-in config types that it can reference. */
   readonly stubs: readonly string[];
   readonly entries: readonly Entry[];
 }
@@ -34,7 +34,7 @@ export function formInput(node: Entry, entries: readonly Entry[], palette: Palet
   const others = entries.filter(
     ({ id, type }) => id !== node.id && (types.includes(type) || stubs.includes(type))
   );
-  // all stand alone on one tab: groups, subflows and wires are not the form's business
+  // put everything on one tab: the form needs no groups, subflows or wires
   const placed = own?.config ? { z: '' } : { z: TAB, g: '', x: 100, y: 100, wires: [] };
   return {
     packages,
@@ -47,7 +47,7 @@ export function formInput(node: Entry, entries: readonly Entry[], palette: Palet
   };
 }
 
-/** Of what a form answers: the edited node, and config nodes of the packages that it has loaded. */
+/** Filters a form's output to the edited node and the config nodes of the loaded packages. */
 export function savedEntries(
   data: unknown,
   node: Entry,

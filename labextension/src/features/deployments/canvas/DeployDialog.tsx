@@ -33,7 +33,7 @@ export function DeployDialog(props: {
 }): JSX.Element {
   const { placing, isAdvanced } = props;
   const { ui, scope, live, store } = useEditor();
-  /** Null until the server has told what holds now. */
+  /** Null until the server has returned the current placement. */
   const [placement, setPlacement] = useState<JsonObject | null>(null);
   const isGroup = [
     placement,
@@ -65,7 +65,7 @@ export function DeployDialog(props: {
         setGroups(spaces.groups);
         setSpace(spaces.space);
       },
-      () => undefined // then it goes where it went before
+      () => undefined // fall back to the previous space
     );
     Promise.resolve(placing.placement()).then(
       present => {

@@ -1,4 +1,4 @@
-/** Variables and secrets for single devices of a group; the rows come with the extras. */
+/** Mounts the lazily loaded editor for per-device variables and secrets. */
 
 import { useEffect, useRef, type JSX } from 'react';
 import { useExtras } from '../../../canvas/context.js';

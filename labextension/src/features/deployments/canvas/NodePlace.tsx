@@ -1,10 +1,10 @@
-/** The workers that run a node, when its flow runs on several; each partition has a colour. */
+/** A badge with the workers that run a node in a distributed flow, colored by partition. */
 
 import type { JSX } from 'react';
 import { useEditor, useLive } from '../../../canvas/context.js';
 import { GROUP_COLORS } from '../../../canvas/group/look.js';
 
-/** The first one is grey: it says nothing. */
+/** Skips the first color, which is gray. */
 const COLORS = GROUP_COLORS.slice(1);
 
 export function NodePlace({ id }: { readonly id: string }): JSX.Element | null {

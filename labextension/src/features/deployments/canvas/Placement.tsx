@@ -1,4 +1,4 @@
-/** Where a tab, group or node runs when the flow is deployed: `vgd.placement`. */
+/** The Placement section of the form of a tab, group or node (`vgd.placement`). */
 
 import { useMemo, type JSX } from 'react';
 import { isPlaced, isTab, labelOf, tabOf, textOf, type Entry } from '../../../model/entry.js';
@@ -53,7 +53,7 @@ function Placement({ values, onChange }: PartProps): JSX.Element {
   );
 }
 
-/** The other tabs, groups and nodes, as a person calls them. */
+/** The ids and labels of the other tabs, groups and nodes. */
 function useOthers(): readonly (readonly [string, string])[] {
   const { store, palette } = useEditor();
   const { entry } = useForm();
@@ -75,7 +75,7 @@ export const placementPart: Slots['formParts'][number] = {
   id: 'placement',
   title: 'Placement',
   Body: Placement,
-  // Instances of subflows run as a whole: what stands inside has no place of its own.
+  // A subflow instance runs as a unit, so its inner nodes have no placement.
   appliesTo: (entry, { byId }) => byId.get(tabOf(entry))?.type !== 'subflow',
   check: values => checkPlacement(placementIn(values['vgd']))
 };

@@ -1,4 +1,4 @@
-/** The fields of a placement: of a deployment, a tab, a group or a node. */
+/** The placement form fields, for a deployment, tab, group or node. */
 
 import { useEffect, useState, type JSX, type ReactNode } from 'react';
 import { textOf, typedText, type JsonObject } from '../../../model/entry.js';
@@ -15,7 +15,7 @@ import { ChoiceRow, PairsRow, TextRow } from '../../../canvas/form/rows.js';
 interface FieldsProps {
   readonly value: JsonObject;
   readonly onChange: (value: JsonObject) => void;
-  /** Fields that only parts of a flow have; between resources and copies. */
+  /** Fields that only tabs, groups and nodes have; shown between Resources and Replicas. */
   readonly children?: ReactNode;
 }
 
@@ -102,7 +102,7 @@ export function PlacementFields({ value, onChange, children }: FieldsProps): JSX
   );
 }
 
-/** The labels of the workers that are there; none where the host knows no workers. */
+/** The labels of the connected workers; empty if the host has no workers. */
 function useLabels(): readonly (readonly [string, string])[] {
   const { placing } = useEditor().host;
   const [labels, setLabels] = useState<readonly (readonly [string, string])[]>([]);
@@ -112,7 +112,7 @@ function useLabels(): readonly (readonly [string, string])[] {
       found => {
         if (!over) setLabels(found);
       },
-      () => undefined // they can be typed as well
+      () => undefined // labels can still be typed
     );
     return () => {
       over = true;

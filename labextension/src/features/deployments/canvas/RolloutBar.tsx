@@ -1,4 +1,4 @@
-/** A rollout of the deployment that the canvas shows: how far it is, and then how it ended. */
+/** A bar on the canvas with the progress of a rollout, and then its result. */
 
 import { useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
@@ -9,7 +9,7 @@ export function RolloutBar(): JSX.Element | null {
   const { live, host } = useEditor();
   const { rollout, verdict } = (useLive(live, store => store.state(), 'state').raw ??
     {}) as Partial<Rest.Deployment>;
-  /** A rollout was seen here, and nobody has closed its verdict. */
+  /** This canvas saw a rollout, and its result has not been dismissed. */
   const [followed, setFollowed] = useState(false);
   if (rollout && !followed) setFollowed(true);
   if (!rollout && !(followed && verdict)) return null;

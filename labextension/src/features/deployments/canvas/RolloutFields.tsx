@@ -1,4 +1,4 @@
-/** The fields that say how a new revision takes over. */
+/** The form fields for a rollout strategy. */
 
 import type { JSX } from 'react';
 import {

@@ -1,4 +1,4 @@
-/** The URLs at which a deployment answers, on the canvas and in the side bar. */
+/** Lists a deployment's URLs, on the canvas and in the sidebar. */
 
 import type { JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

@@ -1,3 +1,3 @@
-/** What other features may import. */
+/** The public API of the deployments feature for other features' canvas code. */
 
 export { deployChecked } from './deploying.js';

@@ -1,7 +1,4 @@
-/**
- * Deploys a flow with what open forms hold; one with types that are not installed only when a person
- * leaves them out.
- */
+/** Checks before a deploy: applies open forms, and asks for confirmation if types are missing. */
 
 import { tabOf } from '../../../model/entry.js';
 import { missingTypes } from '../../../model/packages.js';

@@ -3,6 +3,6 @@
 import type { JsonObject } from '../../../model/entry.js';
 
 export interface DeploymentExtras {
-  /** Fills an element with rows of values by device; `onChange` gets null while one is incomplete. */
+  /** Renders the per-device rows into `parent`. `onChange` gets null while a row is incomplete. */
   deviceValues(parent: HTMLElement, onChange: (fields: JsonObject | null) => void): void;
 }

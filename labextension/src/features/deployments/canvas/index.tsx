@@ -1,4 +1,4 @@
-/** Deploying from the canvas: commands, placement, and the state of the deployment. */
+/** Registers the deploy commands, the placement form and the deployment's status bars. */
 
 import type { CanvasFeature } from '../../../canvas/features.js';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';

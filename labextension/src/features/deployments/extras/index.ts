@@ -1,4 +1,4 @@
-/** The rows in which the Deploy dialog takes variables and secrets for single devices. */
+/** The Deploy dialog's editor for per-device variables and secrets. */
 
 import type { JsonObject } from '../../../model/entry.js';
 import type { DeploymentExtras } from '../canvas/extras.js';

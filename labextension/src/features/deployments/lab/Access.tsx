@@ -1,4 +1,4 @@
-/** What a deployment may read, write and connect to. */
+/** The Access page of a deployment: what its sandbox can read, write and connect to. */
 
 import type { JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

@@ -1,4 +1,4 @@
-/** The panel of the cluster: deployments and workers, and what to do when there are none. */
+/** The cluster panel: lists deployments and workers. */
 
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';

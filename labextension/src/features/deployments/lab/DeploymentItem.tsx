@@ -1,4 +1,4 @@
-/** A deployment: how it is, what it consists of, its log, its revisions, and what can be done. */
+/** A deployment in the sidebar, with its state, actions, partitions, log and revisions. */
 
 import type { JSX } from 'react';
 import { rateText } from '../../../canvas/overlay/figures.js';

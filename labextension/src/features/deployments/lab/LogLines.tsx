@@ -1,4 +1,4 @@
-/** The log of a deployment: what its nodes and the platform say, the newest at the end. */
+/** The Log page of a deployment: polls for node and platform log lines, newest last. */
 
 import { useCallback, useRef, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

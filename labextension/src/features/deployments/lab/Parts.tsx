@@ -1,4 +1,4 @@
-/** The partitions of a deployment with their copies: where each runs, how it is, how much it does. */
+/** The Partitions page of a deployment: the worker, state and throughput of each replica. */
 
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
@@ -40,7 +40,7 @@ export function Parts({ deployment, change }: PageProps): JSX.Element {
               <CopyRow
                 key={copy.replica}
                 copy={copy}
-                // what is told of the whole is not repeated
+                // do not repeat the deployment's reason
                 reason={deployment.reason.includes(copy.reason) ? '' : copy.reason}
               />
             ))}

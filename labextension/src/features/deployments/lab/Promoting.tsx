@@ -1,4 +1,4 @@
-/** Promotes a deployment to a stage, after showing what differs there. */
+/** The form that previews the differences from a stage and promotes a deployment to it. */
 
 import { useEffect, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
@@ -9,7 +9,7 @@ import { isObject } from '../../../model/entry.js';
 
 type Promotion = Rest.Responses['previewPromotion'];
 
-/** After the last key that was typed, before the server is asked again. */
+/** Debounce delay for the preview request. */
 const TYPING_MS = 300;
 
 export function Promoting({ deployment, change }: PageProps): JSX.Element {

@@ -1,4 +1,4 @@
-/** How a deployment's revisions did, newest first; each older one can be deployed again. */
+/** The Revisions page of a deployment: outcomes, metrics and rollback, newest first. */
 
 import { useEffect, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

@@ -1,4 +1,4 @@
-/** The rollout of a deployment below its row: how far it is, and the buttons that end it. */
+/** The progress of a rollout in the sidebar, with Finish and Abort buttons. */
 
 import type { JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

@@ -1,4 +1,4 @@
-/** A worker: what it is, how it is, what it hosts; it can be emptied before it is taken away. */
+/** A worker in the sidebar, with its state, load, partitions and a Drain button. */
 
 import type { JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

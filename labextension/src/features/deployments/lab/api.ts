@@ -1,4 +1,4 @@
-/** What other features may import. */
+/** The public API of the deployments feature for other features' JupyterLab code. */
 
 export { DeploymentItem } from './DeploymentItem.js';
 export { LogLines } from './LogLines.js';

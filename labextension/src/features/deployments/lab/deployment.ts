@@ -1,4 +1,4 @@
-/** The deployment of a flow document: deploys it, stops it, shows it live. */
+/** The canvas host for a flow document's deployment: deploys it, stops it and shows it live. */
 
 import type * as Rest from '../../../generated/rest.js';
 import type { Extras } from '../../../canvas/extras.js';
@@ -25,16 +25,16 @@ import { deploymentOf } from '../model/deploymentName.js';
 export interface DeploymentOptions extends DeployerOptions {
   /** Name of the deployment, from the file's name. */
   name(): string;
-  /** The flow lies in another space, where the person has these permissions. */
+  /** Set if the flow is in another space, where the user has these permissions. */
   readonly visit?: { readonly space: string; readonly permissions: ReadonlySet<string> };
   readonly readOnly?: string;
-  /** Hears which revision is deployed, and whether it has just been deployed from here. */
+  /** Called with the deployed revision, and whether this page has just deployed it. */
   onRevision?(revision: number, isOwn: boolean): void;
-  /** Hears the deployments of the person's own space, before `name` is asked. */
+  /** Called with the deployments of the user's personal space, before `name` is called. */
   onList?(deployments: readonly Rest.Deployment[]): void;
 }
 
-/** Questions that the server answers, whether the flow is deployed or not. */
+/** The prefix of requests that the server answers whether or not the flow is deployed. */
 const EDITOR = 'editor.';
 const CHOICES = 'editor.choices';
 
@@ -59,12 +59,12 @@ export class DeploymentHost implements Deployer {
   private readonly asking = new Asking(frame => this.stream?.send(frame) ?? false);
   private streamed = '';
   readonly readOnly?: string;
-  /** Where the deployment is; empty: in the person's own space. */
+  /** The deployment's space; empty for the user's personal space. */
   private space: string;
-  /** The name that the user gave the deployment; empty: the one that follows from the file. */
+  /** The name that the user chose; empty to derive it from the file. */
   private chosenName = '';
   private mayLook = false;
-  /** The server has said what the person may do. */
+  /** The user's permissions have been loaded. */
   isConnected = false;
   readonly placing: Placing = {
     placement: () => this.placement,
@@ -100,7 +100,7 @@ export class DeploymentHost implements Deployer {
     }
   };
   private deployed: Deployment | null = null;
-  /** Looks at the deployment that were begun, and the latest of them that was answered. */
+  /** Sequence numbers of the latest refresh that was started and that was answered. */
   private readonly looks = { begun: 0, answered: 0 };
   private homes: { readonly of: string; readonly nodes: Rest.Responses['listNodes']['nodes'] } = {
     of: '',
@@ -120,7 +120,7 @@ export class DeploymentHost implements Deployer {
     return this.options.api.inSpace(this.space);
   }
 
-  /** Under which this browser remembers the group that the flow was last deployed to. */
+  /** The browser storage key for the group that the flow was last deployed to. */
   private get groupKey(): string {
     return `group:${this.options.api.address(`deployments/${this.options.name()}`)}`;
   }
@@ -130,7 +130,7 @@ export class DeploymentHost implements Deployer {
     return groupsWith(belonging, 'deployments:change');
   }
 
-  /** Goes back to the group of the last deployment, if the person may still deploy there. */
+  /** Restores the group of the last deployment, if the user can still deploy there. */
   private async recallGroup(): Promise<void> {
     const [group, name = ''] = this.options.visit ? [] : rememberedIds(this.groupKey);
     if (group === undefined || !(await this.groups()).includes(group)) return;
@@ -146,7 +146,7 @@ export class DeploymentHost implements Deployer {
     return this.options.title;
   }
 
-  /** Looks whether the flow is deployed; called once the server extension has answered. */
+  /** Loads permissions and the deployment; called once the server extension has answered. */
   async connect(): Promise<void> {
     const { api, visit } = this.options;
     await this.carryOut(async () => {
@@ -168,19 +168,19 @@ export class DeploymentHost implements Deployer {
     await this.refresh();
   }
 
-  /** Deploys the flow where it was placed before. */
+  /** Deploys the flow with its previous placement. */
   deploy(): void {
     this.put({ placement: this.placement });
   }
 
   private draft(space: string, fields: JsonObject): JsonObject {
     const { flow, visit } = this.options;
-    // a group's space does not have the files of one's own
+    // a group's space does not have the user's files
     const source = visit || !space ? this.options.source?.() : undefined;
     return { flow: flow() as Json, ...(source ? { source } : {}), ...fields };
   }
 
-  /** What the flow would reach if it were deployed to a space. */
+  /** Returns the files and hosts that the flow would access if it were deployed to a space. */
   private reach({ space = this.space, ...access }: JsonObject): Promise<unknown> {
     const { api } = this.options;
     const body = this.draft(textOf(space), access);
@@ -257,7 +257,7 @@ export class DeploymentHost implements Deployer {
     this.options.live.say('info', 'Click Deploy to start the deployment.');
   }
 
-  /** The file has another name now; it keeps a deployment that names it as its source. */
+  /** Called after a rename. The file keeps a deployment that names it as its source. */
   renamed(): void {
     this.disconnect();
     void this.refresh();
@@ -271,7 +271,7 @@ export class DeploymentHost implements Deployer {
     this.options.live.setBanner('');
   }
 
-  /** Shows the deployment as it is. */
+  /** Fetches the deployment and shows its state. */
   async refresh(): Promise<void> {
     if (!this.mayLook) return;
     const { live } = this.options;
@@ -280,7 +280,7 @@ export class DeploymentHost implements Deployer {
       const { deployments } = (await this.api.request('GET', [
         'deployments'
       ])) as Rest.Responses['listDeployments'];
-      if (look < this.looks.answered) return; // it was overtaken
+      if (look < this.looks.answered) return; // superseded by a later refresh
       this.looks.answered = look;
       if (!this.space) this.options.onList?.(deployments);
       const own = deployments.find(deployment => deployment.name === this.name);
@@ -292,7 +292,7 @@ export class DeploymentHost implements Deployer {
     }
   }
 
-  /** Shows the answer to a change; a look that was taken meanwhile may be older or newer. */
+  /** Shows the response to a change, then refreshes, since a concurrent refresh may be newer. */
   private async showChange(answer: Promise<unknown>, isOwn = false): Promise<void> {
     const { answered } = this.looks;
     const deployment = (await answer) as Rest.Deployment;
@@ -339,7 +339,7 @@ export class DeploymentHost implements Deployer {
     });
   }
 
-  /** Shows at the nodes which worker runs them, when there are several. */
+  /** Labels each node with its worker, if there are several partitions. */
   private async showPlaces(deployment: Deployment): Promise<void> {
     const { live, isHidden } = this.options;
     const { name, revision, desired } = deployment;
@@ -354,7 +354,7 @@ export class DeploymentHost implements Deployer {
     }
   }
 
-  /** Ends the watching when the share was withdrawn, or the deployment removed. */
+  /** Disconnects if the share was revoked or the deployment was removed. */
   private async checkShare(): Promise<void> {
     try {
       await this.api.request('GET', ['deployments', this.options.name()]);

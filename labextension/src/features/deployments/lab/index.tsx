@@ -1,4 +1,4 @@
-/** The JupyterLab plug-in of the panel: workers and deployments in a side bar. */
+/** The JupyterLab plugin that adds the sidebar panel of workers and deployments. */
 
 import {
   ILayoutRestorer,
@@ -15,7 +15,7 @@ import { ClusterStore } from './store.js';
 import type { LabFeature } from '../../../lab/features.js';
 import { fileDeployer } from './deployment.js';
 
-// The icon of the cluster: a machine that leads to two others.
+// The cluster icon: one machine connected to two others.
 
 const SVG = `<svg xmlns="http://www.w3.org/2000/svg" width="16" height="16" viewBox="0 0 24 24">
   <g class="jp-icon3" fill="#616161">

@@ -1,4 +1,4 @@
-/** What the panel of the cluster shows. */
+/** The store of the cluster panel: polls workers and deployments. */
 
 import { createContext, useContext } from 'react';
 import type * as Rest from '../../../generated/rest.js';
@@ -11,12 +11,12 @@ interface ClusterFacts extends Workers {
 }
 
 export interface ClusterState extends ClusterFacts, Side {
-  /** The person may change what runs. */
+  /** The user can change deployments. */
   readonly mayChange: boolean;
 }
 
 export class ClusterStore extends SideStore<ClusterFacts> {
-  /** @param withWorkers Asking for the workers starts them, and a guest may not. */
+  /** §param withWorkers Listing the workers starts them, which guests are not allowed to do. */
   constructor(api: Requests, { withWorkers = true } = {}) {
     super(api, { ...NO_WORKERS, deployments: [] }, async glance => {
       const [workers, { deployments }] = (await Promise.all([
@@ -41,7 +41,7 @@ export function useCluster(): ClusterState {
   return { ...state, mayChange: state.permissions.has('deployments:change') };
 }
 
-/** What each page of a deployment gets. */
+/** The props of each page of a deployment. */
 export interface PageProps {
   readonly deployment: Deployment;
   readonly change: Change;

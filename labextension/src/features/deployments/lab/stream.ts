@@ -1,4 +1,4 @@
-/** The live frames of a deployment over a WebSocket that comes back by itself. */
+/** Streams a deployment's live frames over a WebSocket that reconnects automatically. */
 
 import type { JsonObject } from '../../../model/entry.js';
 import type { Api } from '../../../lab/api.js';
@@ -9,7 +9,7 @@ const LONGEST_WAIT_MS = 10_000;
 interface StreamEvents {
   onFrame(data: unknown): void;
   onOpen(): void;
-  /** The connection broke; it is tried again in so many milliseconds. */
+  /** The connection was lost; the next attempt is in `waitMs`. */
   onBreak(waitMs: number): void;
 }
 
@@ -28,10 +28,7 @@ export class Stream {
     this.open();
   }
 
-  /**
-   * Sends a frame, as soon as the connection stands when it is being made; tells whether there
-   * is one or will be.
-   */
+  /** Sends a frame, or queues it while connecting. Returns false if there is no connection. */
   send(frame: JsonObject): boolean {
     switch (this.socket?.readyState) {
       case WebSocket.OPEN:

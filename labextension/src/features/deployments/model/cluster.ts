@@ -1,17 +1,17 @@
-/** Workers and deployments, as the server tells of them (`openapi.yaml`: Worker, Deployment). */
+/** Types and helpers for workers and deployments (`openapi.yaml`: Worker, Deployment). */
 
 import type * as Rest from '../../../generated/rest.js';
 import { ownerOf } from '../../../model/spaces.js';
 
-/** The state of the `condition`: a running flow is degraded while a node of it does not work. */
+/** The state of the `condition`. A running flow is degraded while one of its nodes is failing. */
 export type DeploymentState = Rest.Condition['state'];
 
 type WithCondition<Item> = Omit<Item, 'state'> & { readonly state: DeploymentState };
 
-/** A run of a partition; with replicas one of several. */
+/** One replica of a partition. */
 export type Copy = WithCondition<Rest.Partition>;
 
-/** Its `owner` is empty for somebody without a name. */
+/** `owner` is empty for an anonymous user. */
 export interface Deployment extends WithCondition<Omit<Rest.Deployment, 'partitions'>> {
   readonly partitions: readonly Copy[];
 }
@@ -42,7 +42,7 @@ function withCondition<Item extends Rest.Deployment | Rest.Partition>(
   return { ...item, state, reason };
 }
 
-/** Whether messages flow, if not through all nodes. */
+/** Whether messages are being processed, even if some nodes are failing. */
 export function isRunning(state: DeploymentState): boolean {
   return state === 'running' || state === 'busy' || state === 'degraded';
 }
@@ -52,7 +52,7 @@ export function sortedPairs<Value>(values: Readonly<Record<string, Value>>): [st
   return Object.entries(values).sort(([one], [two]) => (one < two ? -1 : 1));
 }
 
-/** The copies by partition, in the order of the server. */
+/** Groups the replicas by partition, in the server's order. */
 export function partitionsOf(deployment: Deployment): ReadonlyMap<string, readonly Copy[]> {
   const found = new Map<string, Copy[]>();
   for (const copy of deployment.partitions) {
@@ -61,7 +61,7 @@ export function partitionsOf(deployment: Deployment): ReadonlyMap<string, readon
   return found;
 }
 
-/** Messages per second of the whole. */
+/** Total messages per second. */
 export function rateOf({ partitions }: Deployment): number {
   return partitions.reduce((sum, { rate }) => sum + rate, 0);
 }

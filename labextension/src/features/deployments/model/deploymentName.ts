@@ -1,4 +1,4 @@
-/** Which deployment belongs to a flow file. */
+/** Derives, validates and suggests the deployment name of a flow file. */
 
 import type * as Rest from '../../../generated/rest.js';
 
@@ -39,7 +39,7 @@ export function checkName(name: string): string | undefined {
   return 'Use 1 to 63 letters, digits, periods, hyphens or underscores, starting with a letter or digit.';
 }
 
-/** An allowed name that resembles the name of a flow. */
+/** Turns a flow's name into a valid deployment name. */
 export function suggestedName(name: string): string {
   const plain = name.normalize('NFKD').replaceAll(/\p{M}/gu, '');
   const allowed = plain.replaceAll(/[^\w.-]+/g, '-').replaceAll(/^[._-]+|-+$/g, '');

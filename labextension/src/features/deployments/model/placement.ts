@@ -1,11 +1,11 @@
-/** Where a part of a flow is to run: `vgd.placement` (`vgd_kernel/model/distribution/placement.py`). */
+/** Reads, edits and validates `vgd.placement` (`vgd_kernel/model/distribution/placement.py`). */
 
 import { isObject, typedText, type Json, type JsonObject } from '../../../model/entry.js';
 import type { Findings } from '../../../model/validate.js';
 
 export const MOST_REPLICAS = 1000;
 
-/** What a part can do when nobody can be reached, in words. */
+/** The long forms of the offline behaviors, which stored flows may contain. */
 export const WHEN_ALONE: Readonly<Record<string, string>> = {
   here: 'run here, always',
   once: 'run once, wait for the lease',
@@ -20,20 +20,20 @@ export const OFFLINE_BEHAVIORS = [
   ['anywhere', 'Run on any available worker']
 ] as const;
 
-/** What the field `vgd` of an entry says of its place; what is no object says nothing. */
+/** Returns the placement in an entry's `vgd` field; empty if it is not an object. */
 export function placementIn(vgd: Json | undefined): JsonObject {
   const placement = isObject(vgd) ? vgd['placement'] : null;
   return isObject(placement) ? placement : {};
 }
 
-/** The field `vgd` with another placement; undefined: nothing is left in it. */
+/** Returns `vgd` with a new placement, or undefined if that leaves it empty. */
 export function withPlacement(vgd: Json | undefined, placement: JsonObject): Json | undefined {
   const said = Object.entries(isObject(vgd) ? vgd : {}).filter(([key]) => key !== 'placement');
   if (Object.keys(placement).length > 0) said.push(['placement', placement]);
   return said.length > 0 ? Object.fromEntries(said) : undefined;
 }
 
-/** A placement with other fields; what is empty is not said, and that of the surroundings counts. */
+/** Applies changes to a placement. Empty fields are removed, so that they are inherited. */
 export function replaced(placement: JsonObject, change: JsonObject): JsonObject {
   const said = Object.entries({ ...placement, ...change }).filter(
     ([, value]) => value !== '' && !(isObject(value) && Object.keys(value).length === 0)
@@ -41,12 +41,12 @@ export function replaced(placement: JsonObject, change: JsonObject): JsonObject 
   return Object.fromEntries(said);
 }
 
-/** An amount as it was typed: a number once it reads as one ("0." is on its way to "0.5"). */
+/** Converts input to a number once it is complete ("0." stays a string while "0.5" is typed). */
 export function amountOf(text: string): number | string {
   return text !== '' && String(Number(text)) === text ? Number(text) : text;
 }
 
-/** What is wrong, by field: as the server would say it. */
+/** Returns the validation errors by field, as the server would. */
 export function checkPlacement(placement: JsonObject): Findings {
   const { resources, replicas } = placement;
   const found = new Map<string, string>();

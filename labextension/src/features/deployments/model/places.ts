@@ -1,13 +1,10 @@
-/** Which workers run which nodes of a deployment that consists of several partitions. */
+/** Maps the nodes of a partitioned deployment to the workers that run them. */
 
 import type * as Rest from '../../../generated/rest.js';
 import { partitionsOf, type Deployment } from './cluster.js';
 import type { Place } from '../../../model/live.js';
 
-/**
- * @param homes Id of each node to the names of its partitions, as the server tells them
- *   (`/deployments/NAME/nodes`).
- */
+/** §param nodePartitions The partition names by node id, from `/deployments/NAME/nodes`. */
 export function placesOf(
   deployment: Deployment,
   homes: Rest.Responses['listNodes']['nodes']

@@ -1,9 +1,9 @@
-/** How a new revision takes over (`openapi.yaml`: RolloutPlan, Rollout). */
+/** Rollout strategies and the rollout form's values (`openapi.yaml`: RolloutPlan, Rollout). */
 
 import type * as Rest from '../../../generated/rest.js';
 import type { JsonObject } from '../../../model/entry.js';
 
-/** What each strategy is called, what it does, and for how many minutes it judges by default. */
+/** Each strategy's label, description and default evaluation time in minutes. */
 export const STRATEGIES = {
   'at-once': ['Immediate', 'The new revision replaces the running one.', 0],
   judged: [
@@ -33,7 +33,7 @@ export const ASPECTS = [
 ] as const;
 export type Aspect = (typeof ASPECTS)[number][0];
 
-/** As typed into a form; empty texts mean the defaults. */
+/** The form's values; an empty string means the default. */
 export interface RolloutDraft {
   readonly strategy: Strategy;
   readonly minutes: string;
@@ -45,7 +45,7 @@ export const AT_ONCE: RolloutDraft = { strategy: 'at-once', minutes: '', key: ''
 
 const MOST_MINUTES = 43_200;
 
-/** The strategies for a flow that runs on each device of a group, or for another; default first. */
+/** The strategies for a device group or for an ordinary deployment, the default first. */
 export function strategiesFor(isGroup: boolean): readonly [Strategy, ...Strategy[]] {
   return isGroup ? ['waves', 'at-once'] : ['at-once', 'judged', 'canary', 'ab'];
 }
@@ -54,7 +54,7 @@ export function splits(strategy: Strategy): boolean {
   return strategy === 'canary' || strategy === 'ab';
 }
 
-/** What is wrong with the duration; nothing else can be. */
+/** Returns an error if the duration is invalid; no other field can be. */
 export function checkRollout({ strategy, minutes }: RolloutDraft): string | undefined {
   const fits = minutes === '' || (Number(minutes) > 0 && Number(minutes) <= MOST_MINUTES);
   return strategy === 'at-once' || fits
@@ -71,7 +71,7 @@ export function planOf({ strategy, minutes, key, accept }: RolloutDraft): JsonOb
   };
 }
 
-/** What each fitness function says, and the note of the rollout. */
+/** The result of each fitness check, and the rollout's note. */
 export function rolloutDetails({ checks, note }: Rest.Rollout): string[] {
   return [...checks.map(({ text, verdict }) => `${text} (${verdict})`), note].filter(Boolean);
 }

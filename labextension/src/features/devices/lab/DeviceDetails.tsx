@@ -1,4 +1,4 @@
-/** One device: its facts, its labels, its log, and the commands to it. */
+/** The details of a device: properties, labels, log and actions. */
 
 import { useState, type JSX } from 'react';
 import type { Device, Responses } from '../../../generated/rest.js';

@@ -1,4 +1,4 @@
-/** The JupyterLab plug-in of the Devices panel: a tab of the main area. */
+/** The JupyterLab plugin that adds the Devices tab. */
 
 import { LabIcon } from '@jupyterlab/ui-components';
 import type { LabFeature } from '../../../lab/features.js';

@@ -1,4 +1,4 @@
-/** What the Devices panel shows. */
+/** The store of the Devices panel: polls the list of devices. */
 
 import type * as Rest from '../../../generated/rest.js';
 import { SideStore, type Requests } from '../../../lab/sidebar/store.js';

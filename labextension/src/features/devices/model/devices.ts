@@ -56,7 +56,7 @@ export function badgeOf({ clones }: Device): string {
   return clones > 0 ? 'cloned' : 'warning';
 }
 
-/** The changes that turn labels into those of a text; null if that is not a list of pairs. */
+/** Returns the label changes for edited text, or null if it is not a list of KEY=VALUE pairs. */
 export function labelChanges(
   before: Device['labels'],
   text: string

@@ -1,4 +1,4 @@
-/** The collection of a vector store, and below it what is indexed there. */
+/** The form control for a vector store's collection, with a list of its indexed sources. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import type { CanvasFeature } from '../../../canvas/features.js';

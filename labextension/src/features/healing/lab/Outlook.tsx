@@ -1,11 +1,11 @@
-/** What lies ahead: the capacity of the cluster, and limits that are coming closer. */
+/** The capacity forecast: the cluster's headroom, and resources that are approaching a limit. */
 
 import { useMemo, type JSX } from 'react';
 import { outlook, Plot, useRecording } from '../../monitoring/lab/api.js';
 import { useHealing } from './answer.js';
 import type * as Rest from '../../../generated/rest.js';
 
-/** Of the others there is only the sentence. */
+/** Further forecasts are shown without a chart. */
 const MOST_DRAWN = 3;
 
 const MODES: Readonly<Record<string, string>> = {

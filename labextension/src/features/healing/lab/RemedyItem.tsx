@@ -1,4 +1,4 @@
-/** What healing did, or would do, in its own sentence; and the person's say in it. */
+/** A self-healing remedy and its outcome, with Apply, Undo, Dry run and Disable buttons. */
 
 import { useState, type JSX } from 'react';
 import { Refused } from '../../../lab/sidebar/Refused.js';
@@ -23,7 +23,7 @@ export function RemedyItem(props: {
   const { id, remedy, target, sentence, state, outcome, can_apply, can_undo } = props.remedy;
   const { rules = [] } = useHealing();
   const store = useOperationsStore();
-  /** The server stores no rehearsal: its answer is all there is of it. */
+  /** The server does not store dry runs, so the result is only in its response. */
   const [rehearsal, setRehearsal] = useState('');
   const change = useChange({
     async change(method, path, body) {

@@ -1,4 +1,4 @@
-/** Messages that were set aside as poison: a person reads, mends and sends them again. */
+/** The dead-letter queue section, in which users edit, resend or discard failed messages. */
 
 import { useCallback, useState, type JSX } from 'react';
 import { isObject } from '../../../model/entry.js';
@@ -16,7 +16,7 @@ import type * as Rest from '../../../generated/rest.js';
 type Fields = Readonly<Record<string, unknown>>;
 type Dealing = Parameters<typeof useChange>[0];
 
-/** The others come into sight as these are dealt with. */
+/** Further messages appear as these are handled. */
 const MOST_SHOWN = 10;
 
 export function SetAside(): JSX.Element | null {
@@ -56,7 +56,7 @@ function Messages({ flow }: { readonly flow: string }): JSX.Element {
     };
   }, [store, flow]);
   const failure = useRepeated(store, look);
-  /** A message leaves at once, or the next click would meet one that is gone. */
+  /** Reloads right after a change, so that the next click cannot hit a removed message. */
   const dealing: Dealing = {
     async change(method, path, body) {
       await store.change(method, path, body);
@@ -73,7 +73,7 @@ function Messages({ flow }: { readonly flow: string }): JSX.Element {
   );
 }
 
-/** The message of a text, or why it is none. */
+/** Parses an edited message, or returns the error text. */
 function mended(text: string): Fields | string {
   try {
     const msg: unknown = JSON.parse(text);

@@ -1,4 +1,4 @@
-/** The state of healing, which the Operations panel polls. */
+/** Reads the self-healing state that the Operations panel polls. */
 
 import type * as Rest from '../../../generated/rest.js';
 import { useOperations } from '../../monitoring/lab/api.js';

@@ -1,4 +1,4 @@
-/** What opens a stored run from the panels of jobs and deployments. */
+/** Buttons and lists that open a stored run from the jobs and deployments panels. */
 
 import { useCallback, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

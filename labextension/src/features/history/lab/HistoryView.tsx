@@ -1,4 +1,4 @@
-/** A stored run on a read-only canvas, with what can be done about it. */
+/** Shows a stored run on a read-only canvas, with retry, debug and compare actions. */
 
 import { useEffect, useMemo, useState, type JSX } from 'react';
 import { FlowEditor } from '../../../canvas/FlowEditor.js';

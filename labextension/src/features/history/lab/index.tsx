@@ -1,4 +1,4 @@
-/** The JupyterLab plug-in of the run history: opens a stored run in a tab. */
+/** The JupyterLab plugin that opens a stored run in a tab. */
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import { IThemeManager, ReactWidget } from '@jupyterlab/apputils';

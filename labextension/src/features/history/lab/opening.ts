@@ -1,4 +1,4 @@
-/** How a panel has the plug-in open a stored run. */
+/** The window event that asks the history plugin to open a stored run. */
 
 import type { Place } from '../model/history.js';
 

@@ -1,4 +1,4 @@
-/** The answer of a GET request, asked for again when the request or a version changes. */
+/** A hook that sends a GET request, and repeats it when the request or `version` changes. */
 
 import { useEffect, useState } from 'react';
 import type { Requests } from '../../../lab/sidebar/store.js';

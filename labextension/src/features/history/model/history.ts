@@ -1,4 +1,4 @@
-/** A stored run: where it is, and how its nodes are shown on the canvas. */
+/** Helpers for stored runs: their routes, and the node statuses to show on the canvas. */
 
 import type * as Rest from '../../../generated/rest.js';
 import type { Entry, JsonObject } from '../../../model/entry.js';
@@ -8,7 +8,7 @@ export type History = Rest.RunHistory;
 
 /** A run of a job, or a message of a deployment. */
 export type Place = {
-  /** In a hub, another space than one's own; otherwise empty. */
+  /** The hub space; empty for the user's personal space. */
   readonly space: string;
   /** The name of the job or the deployment. */
   readonly name: string;
@@ -16,7 +16,7 @@ export type Place = {
   readonly entry: string;
 } & ({ readonly job: string; readonly run: string } | { readonly job?: undefined });
 
-/** The route that lists the entries around a place. */
+/** The route that lists the entries of the same run or deployment. */
 export function listPath(place: Place): string[] {
   return place.job === undefined
     ? ['deployments', place.name, 'recordings']
@@ -97,7 +97,7 @@ export function badRowsText({ count, numbers, column }: Rest.BadRows, node: stri
   return `"${node}" failed on ${count.toLocaleString('en-US')} rows${place}.${shown}`;
 }
 
-/** What a node made in one of two compared runs. */
+/** Summarizes a node's output in one of two compared runs. */
 export function resultText(side: Rest.ComparedNode | null): string {
   if (!side) return '–';
   if (side.state !== 'succeeded' && side.state !== 'reused') return side.state;

@@ -1,4 +1,4 @@
-/** The space of a group: its jobs with their runs, its deployments, its files. */
+/** A group's space in the sidebar: its jobs, deployments and files. */
 
 import { useCallback, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

@@ -1,4 +1,4 @@
-/** With whom one thing is shared: the list, to withdraw from, and a row to add somebody. */
+/** The Share form of a job, deployment or flow: lists, adds and revokes shares. */
 
 import { useCallback, useEffect, useId, useState, type FormEvent, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
@@ -9,7 +9,7 @@ import type { Hub, Shareable } from '../../../lab/spaces.js';
 
 type Kind = Shareable['kind'];
 
-/** The kind and level of a share, in words; what the one who shares must have; what it means. */
+/** A share's kind and level, its label, the permission needed to grant it, and a description. */
 type Level = readonly [value: string, words: string, needs: string, about: string];
 
 const RUNS_CODE = 'Their code will run with access to this space’s files and secrets.';
@@ -57,7 +57,7 @@ export function ShareForm(props: Shareable): JSX.Element {
     event.preventDefault();
     const [sharedAs, may] = level.split(' ');
     const receiver = to.trim();
-    // a job and its report are one row here: the share of the other kind gives way
+    // a job and its report share one row, so a share of the other kind is replaced
     const replaced = own?.filter(share => share.to === receiver && share.kind !== sharedAs) ?? [];
     const plan = { kind: sharedAs, name, to: receiver, may };
     if (await change(plan, replaced)) setTo('');
@@ -141,7 +141,7 @@ interface Shares {
   /** Null before the server has answered. */
   readonly shares: readonly Share[] | null;
   readonly refused: string;
-  /** Adds a share and withdraws others; tells whether the server did so. */
+  /** Adds a share and revokes others. Returns whether that succeeded. */
   readonly change: (plan: object | null, withdrawn: readonly Share[]) => Promise<boolean>;
 }
 

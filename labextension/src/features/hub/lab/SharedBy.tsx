@@ -1,4 +1,4 @@
-/** The rows of what one space shares with the person; each offers only what its share allows. */
+/** Lists the items that one space shares with the user, each limited to its share's permissions. */
 
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
@@ -106,7 +106,7 @@ function Deployments({ hub, space, shares }: SharedProps): JSX.Element {
   );
 }
 
-/** A shared thing of which its space has told nothing; a space that rests takes seconds to start. */
+/** A placeholder for a shared item that has not loaded; a stopped space takes seconds to start. */
 function Absent(props: {
   readonly share: Share;
   readonly known: boolean;

@@ -1,4 +1,4 @@
-/** A flow or a deployment of another space on a canvas: live, and changed only by who may. */
+/** A tab with a live canvas for a flow or deployment of another space, editable with permission. */
 
 import { ReactWidget, type IThemeManager } from '@jupyterlab/apputils';
 import type { JSX } from 'react';
@@ -23,12 +23,12 @@ export class SpaceCanvas extends ReactWidget {
   private readonly mayEdit: boolean;
   private store: FlowStore | null = null;
   private palette: Palette = new Map();
-  /** Of the file, or the number of the deployment's, as it was loaded. */
+  /** The revision of the file or the deployment when it was loaded. */
   private revision = '';
   private isEdited = false;
   private failure = '';
 
-  /** @param mayDiscard Asked before changes are lost by closing. */
+  /** §param mayDiscard Asks for confirmation before closing with unsaved changes. */
   constructor(
     home: Api,
     readonly shown: Shown,
@@ -160,7 +160,7 @@ export class SpaceCanvas extends ReactWidget {
     this.setEdited(false);
   }
 
-  /** Follows what is deployed, unless that would lose edits. */
+  /** Loads a newly deployed revision, unless that would lose edits. */
   private onRevision(revision: string, isOwn: boolean): void {
     if (revision === this.revision && !isOwn) return;
     this.revision = revision;

@@ -1,4 +1,4 @@
-/** The panel of spaces: what others share with the person, and the spaces of their groups. */
+/** The Spaces panel: items shared with the user, and the user's group spaces. */
 
 import type { JSX } from 'react';
 import { Answering, Section } from '../../../lab/sidebar/Section.js';

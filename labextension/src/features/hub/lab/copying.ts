@@ -1,4 +1,4 @@
-/** Copies files between one's own folder and a group's space. */
+/** Copies files between the user's folder and a group's space. */
 
 import { PathExt } from '@jupyterlab/coreutils';
 import type { Contents } from '@jupyterlab/services';
@@ -19,8 +19,8 @@ export class Copying {
   ) {}
 
   /**
-   * Copies a file to a group, with what was drawn on a notebook's canvases, and returns its path
-   * there: in a folder with the user's name, or where it was fetched from.
+   * Copies a file to a group, including a notebook's canvas files. Returns its path there: in a
+   * folder named after the user, or the path that it was fetched from.
    */
   async bring(space: string, user: string, path: string): Promise<string> {
     const there = (own: string): string =>
@@ -37,9 +37,9 @@ export class Copying {
   }
 
   /**
-   * Copies a file of a group into one's own folder of that name, and returns its path there.
+   * Copies a group's file into a local folder named after the group, and returns the local path.
    *
-   * @param mayReplace Asked when another version lies there.
+   * §param mayReplace Asks for confirmation if a different version exists.
    */
   async fetch(space: string, path: string, mayReplace: () => Promise<boolean>): Promise<string> {
     const answer = await this.api.inSpace(space).request('GET', ['files', ...path.split('/')]);

@@ -1,4 +1,4 @@
-/** What JupyterLab does for the panel of spaces: tabs with canvases, copies of files, questions. */
+/** The JupyterLab actions of the Spaces panel: opens canvas tabs, copies files, shows dialogs. */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { Dialog, Notification, showDialog, type IThemeManager } from '@jupyterlab/apputils';
@@ -13,7 +13,7 @@ import { ShareForm } from './ShareForm.js';
 
 export const PANEL = 'vgd-spaces';
 
-/** A notification that only confirms goes away by itself. */
+/** Options for confirmation notifications, which close automatically. */
 export const CONFIRMING = { autoClose: 6000 };
 
 export class LabDesk implements Desk {

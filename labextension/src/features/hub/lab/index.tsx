@@ -1,4 +1,4 @@
-/** The JupyterLab plug-in of a hub's spaces: their panel, "Share …" and "Copy to a Group …". */
+/** The JupyterLab plugin for hub spaces: the sidebar panel, "Share…" and "Copy to Group…". */
 
 import {
   ILayoutRestorer,
@@ -71,7 +71,7 @@ const spacesPlugin: JupyterFrontEndPlugin<Hub> = {
   }
 };
 
-/** A dialog whose form has the key Enter; JupyterLab's would close by it. */
+/** A dialog that lets its form handle Enter, which would close a standard JupyterLab dialog. */
 class FormDialog extends Dialog<unknown> {
   override handleEvent(event: Event): void {
     const isInForm = event.target instanceof Element && event.target.closest('.vgd-share');

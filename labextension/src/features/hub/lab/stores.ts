@@ -1,4 +1,4 @@
-/** The stores of another space's jobs and deployments; they ask while their rows can be seen. */
+/** Hooks for the job and deployment stores of another space, which poll only while visible. */
 
 import { useEffect, useMemo } from 'react';
 import { ClusterStore } from '../../deployments/lab/api.js';

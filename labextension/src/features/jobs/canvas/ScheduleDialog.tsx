@@ -1,4 +1,4 @@
-/** Schedules the flow where the front end has no job form. */
+/** The canvas's dialog for scheduling a flow, used where the front end has no job form. */
 
 import { useState, type JSX } from 'react';
 import { isObject } from '../../../model/entry.js';

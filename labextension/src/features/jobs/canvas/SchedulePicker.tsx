@@ -23,7 +23,7 @@ export function SchedulePicker(props: {
   readonly trigger: JsonObject;
   /** Prefix of the test ids. */
   readonly testId: string;
-  /** What the server says is wrong with the expression or the interval. */
+  /** The server's validation error for the expression or the interval. */
   readonly problem: string | undefined;
   /** Further kinds of triggers, with their labels and initial values. */
   readonly others?: { readonly choices: Choices; create(kind: string): JsonObject };

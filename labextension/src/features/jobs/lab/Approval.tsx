@@ -1,4 +1,4 @@
-/** The changes that editors made to a job's files, and their approval. */
+/** Shows the unapproved changes to a job's files, with Review and Approve buttons. */
 
 import { useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

@@ -1,4 +1,4 @@
-/** Runs a job for a past range: the range, what would run, and the progress of its backfills. */
+/** The Backfill page of a job: a date range, a preview of its runs, and the progress. */
 
 import { useCallback, useEffect, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
@@ -119,10 +119,10 @@ function RangeForm({ job }: { readonly job: Job }): JSX.Element {
   );
 }
 
-/** A person who types is not interrupted. */
+/** Debounce delay for the preview request. */
 const PAUSE_MS = 400;
 
-/** What the server would run for a range, or why it refuses it; neither until it has answered. */
+/** Returns the server's backfill plan or error for a range; neither while loading. */
 function usePreview(
   { id }: Job,
   range: Range,

@@ -1,4 +1,4 @@
-/** How far a run has come. */
+/** The progress bar of a run or a backfill. */
 
 import type { JSX } from 'react';
 import type { Progress } from '../model/jobs.js';

@@ -1,4 +1,4 @@
-/** The runs of all jobs in a month, past and coming; the day that is chosen tells them one by one. */
+/** A month calendar of past and upcoming job runs, with a list for the selected day. */
 
 import { useCallback, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
@@ -128,7 +128,7 @@ function Month(props: {
   );
 }
 
-/** States of the runs of a day, failures first, so that none is out of sight. */
+/** The states to mark on a day, failures first so that they are never hidden. */
 function marksOf({ counts }: Day): string[] {
   const rank = (state: string): number => (state === 'failed' ? 0 : state === 'coming' ? 2 : 1);
   return [...counts]
@@ -145,9 +145,8 @@ function dayLabel({ date, counts }: Day): string {
   return `${day}: ${said.join(', ') || 'no runs'}`;
 }
 
-// What ran on a day and what is upcoming, by the clock.
 
-/** So many runs are told one by one, the last ones before now and the next ones. */
+/** Limit on both the past and the upcoming runs that are listed for a day. */
 const MOST_ROWS = 100;
 
 function DayRuns({ day }: { readonly day: Day }): JSX.Element {
@@ -193,7 +192,7 @@ function DayRuns({ day }: { readonly day: Day }): JSX.Element {
 function ReportButton({ run, of }: { readonly run: JobRun; readonly of: string }): JSX.Element {
   const store = useJobsStore();
   const page = run.files.find(path => path.endsWith('.report.html'));
-  const isGuest = useIsGuest(); // cannot open the files of another's space
+  const isGuest = useIsGuest(); // guests cannot open another space's files
   if (!page || isGuest) return <></>;
   return (
     <button
@@ -210,7 +209,7 @@ function ReportButton({ run, of }: { readonly run: JobRun; readonly of: string }
   );
 }
 
-/** How many runs of the day are not told one by one. */
+/** The number of the day's runs that are not listed. */
 function More({ count, what }: { readonly count: number; readonly what: string }): JSX.Element {
   return count > 0 ? (
     <li className="vgd-day-more" data-testid={`more-${what}`}>

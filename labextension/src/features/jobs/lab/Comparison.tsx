@@ -1,4 +1,4 @@
-/** Two runs of a job beside each other: what they got and what came of them. */
+/** Compares two runs of a job side by side: parameters, results and nodes. */
 
 import { useState, type JSX } from 'react';
 import type { Job, JobRun } from '../model/jobs.js';

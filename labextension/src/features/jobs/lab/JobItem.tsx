@@ -1,4 +1,4 @@
-/** A job: how its last run went, when the next one comes, its runs, and what can be done. */
+/** A job in the sidebar, with its last and next run, actions and pages. */
 
 import type { JSX } from 'react';
 import { hasSchedule } from '../model/backfills.js';
@@ -26,7 +26,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   const change = useChange(store);
   const { jobs, permissions } = useJobs();
   const sharePage = useSharePage(store, 'job', job.id, permissions);
-  // a job that starts after another one tells its id
+  // a trigger that follows another job has its id; show its name
   const said = jobs.reduce((text, other) => text.replace(other.id, other.name), when);
   const about = [said, paused ? 'paused' : '', job.unapproved ? 'unapproved changes' : '', owner];
   const backfillPage = ['backfill', 'Backfill', () => <Backfill job={job} />] as const;

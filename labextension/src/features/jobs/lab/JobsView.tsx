@@ -1,4 +1,4 @@
-/** The panel of jobs: the jobs and the calendar of their runs, or the form of one. */
+/** The Jobs panel: the job list and calendar, or the job form. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
@@ -25,7 +25,7 @@ function Jobs(): JSX.Element {
   const writing = draft !== null;
   const wrote = useRef(false);
   useEffect(() => {
-    // who leaves the form by the keyboard goes on in the list
+    // move the keyboard focus to the list when the form closes
     if (wrote.current && !writing) box.current?.querySelector('button')?.focus();
     wrote.current = writing;
   }, [writing]);
@@ -88,12 +88,11 @@ function NoJobs(): JSX.Element {
   );
 }
 
-// The jobs, a part of them at a time: thousands of rows would hold the page up.
 
-/** Rows that are drawn at first, and with each press of the button; the calendar stands below. */
+/** Page size of the job list; thousands of rows would block the page. */
 const ROWS = 20;
 
-/** Such jobs stand first: further down nobody would notice them. */
+/** Failed jobs are sorted first, so that they are noticed. */
 const hasFailed = ({ last_run }: Job): boolean => last_run?.state === 'failed';
 
 function JobList({ jobs }: { readonly jobs: readonly Job[] }): JSX.Element {

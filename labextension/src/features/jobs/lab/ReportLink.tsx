@@ -1,4 +1,4 @@
-/** Opens the report of a job, or of one of its runs, at the address that can be passed on. */
+/** A shareable link to the report of a job or of one run. */
 
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';

@@ -1,4 +1,4 @@
-/** What came of the runs of a job, run after run, as charts. */
+/** The Results page of a job: charts of its results over time. */
 
 import type { JSX } from 'react';
 import { Chart } from '../../../canvas/Chart.js';

@@ -1,4 +1,4 @@
-/** A run: state, duration and progress; unfolded what it got, what came of it, and its log. */
+/** A job run as a row that expands to its parameters, results, files and log. */
 
 import { useCallback, useRef, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
@@ -70,7 +70,7 @@ function Details({ run, job }: RunProps): JSX.Element {
   const store = useJobsStore();
   const { output, files, cause, parameters, results } = run;
   const [log, setLog] = useState(false);
-  // a guest gets the files on the page of the report
+  // guests get the files from the report page
   const paths = useIsGuest() ? [] : [output, ...files].filter(Boolean);
   return (
     <div className="vgd-run-details">
@@ -166,9 +166,8 @@ function Values(props: {
   );
 }
 
-// The runs of a job, newest first.
 
-/** Runs that are shown at first, and those that come with one press. */
+/** Page size of the run list. */
 const PAGE = 15;
 
 export function Runs({ job }: { readonly job: Job }): JSX.Element {
@@ -198,9 +197,8 @@ export function Runs({ job }: { readonly job: Job }): JSX.Element {
   );
 }
 
-// What a run printed.
 
-/** Characters that are shown, the last ones; the file in the run's folder has all. */
+/** Only this many trailing characters of a log are shown; the run's folder has the full log. */
 const MOST = 100_000;
 
 function RunLog({ run }: { readonly run: JobRun }): JSX.Element {

@@ -1,4 +1,4 @@
-/** What other features may import. */
+/** The public API of the jobs feature for other features. */
 
 export { JobItem } from './JobItem.js';
 export { JobsView } from './JobsView.js';

@@ -1,4 +1,4 @@
-/** The JupyterLab plug-in of jobs: their panel in a side bar, and "Schedule …" for a file. */
+/** The JupyterLab plugin for jobs: the sidebar panel and the "Schedule…" command. */
 
 import {
   ILayoutRestorer,
@@ -20,7 +20,7 @@ import type { LabFeature } from '../../../lab/features.js';
 
 const SCHEDULE = 'vgd:schedule-file';
 
-// The icon of jobs: a sheet of a calendar with a clock.
+// The jobs icon: a calendar with a clock.
 
 const SVG = `<svg xmlns="http://www.w3.org/2000/svg" width="16" height="16" viewBox="0 0 24 24">
   <g class="jp-icon3" fill="#616161">
@@ -65,7 +65,7 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
         maySchedule = parsePermissions(me).has('jobs:change');
         app.commands.notifyCommandChanged(SCHEDULE);
       },
-      () => undefined // the panel says what is wrong with the server
+      () => undefined // the panel shows server errors
     );
     app.commands.addCommand(SCHEDULE, {
       label: 'Schedule…',
@@ -91,7 +91,7 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
       }
     });
     window.addEventListener(SCHEDULING, event => {
-      event.preventDefault(); // the canvas need not show a form of its own
+      event.preventDefault(); // so the canvas does not open its own dialog
       const { path } = (event as CustomEvent<{ path: string }>).detail;
       void app.commands.execute(SCHEDULE, { path });
     });

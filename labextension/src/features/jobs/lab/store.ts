@@ -1,15 +1,15 @@
-/** What the panel of jobs shows: the jobs, and the one whose form is open. */
+/** The store of the Jobs panel: polls the jobs and holds the job that is being edited. */
 
 import { createContext, useContext } from 'react';
 import type { JsonObject } from '../../../model/entry.js';
 import { parseJobs, type Job } from '../model/jobs.js';
 import { SideStore, useSide, type Requests, type Side } from '../../../lab/sidebar/store.js';
 
-/** A job while a person writes it. */
+/** A job that is being edited. */
 export interface Draft {
-  /** Empty: it is a new one. */
+  /** Empty for a new job. */
   readonly id: string;
-  /** As the server takes it (`vgd_kernel/features/jobs/model.py`, JobPlan). */
+  /** In the server's format (`vgd_kernel/features/jobs/model.py`, JobPlan). */
   readonly plan: JsonObject;
 }
 
@@ -20,9 +20,9 @@ interface JobsFacts {
 }
 
 export interface JobsState extends JobsFacts, Side {
-  /** The person may run and cancel. */
+  /** The user can start and cancel runs. */
   readonly mayRun: boolean;
-  /** The person may add, change and remove jobs. */
+  /** The user can add, change and remove jobs. */
   readonly mayChange: boolean;
 }
 

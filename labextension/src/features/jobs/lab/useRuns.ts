@@ -1,4 +1,4 @@
-/** The runs of a job, newest first, looked up again while one goes on and when there is a new one. */
+/** A hook that loads a job's runs, newest first, and polls while one is active. */
 
 import { useCallback, useState } from 'react';
 import { isOver, parseRuns, type Job, type JobRun } from '../model/jobs.js';
@@ -8,7 +8,7 @@ import { useJobsStore } from './store.js';
 export interface Runs {
   /** Null before the server has answered. */
   readonly runs: readonly JobRun[] | null;
-  /** Why the last look failed; empty: it did not. */
+  /** The error of the last request, or empty. */
   readonly failure: string;
 }
 

@@ -1,4 +1,4 @@
-/** Backfills: runs of a job for a past range (`features/jobs/backfill.py`). */
+/** Helpers for backfills, which run a job for a past range (`features/jobs/backfill.py`). */
 
 import { textOf, type JsonObject } from '../../../model/entry.js';
 import { fieldAt } from './plan.js';
@@ -8,7 +8,7 @@ export function hasSchedule(plan: JsonObject): boolean {
   return ['cron', 'interval', 'once'].includes(textOf(fieldAt(plan, 'trigger.kind')));
 }
 
-/** A due time as a clock in the job's zone shows it: `2026-03-29 06:00`. */
+/** Formats a due time in the job's time zone: `2026-03-29 06:00`. */
 export function dueText(dueTime: string): string {
   return dueTime.slice(0, 19).replace('T', ' ').replace(/:00$/, '');
 }

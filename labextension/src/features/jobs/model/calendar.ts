@@ -1,13 +1,13 @@
-/** A month of runs: its weeks, and how many ran or will run on each day. */
+/** Date calculations for the job calendar: a month's weeks and the run counts per day. */
 
 import type { Counts } from './jobs.js';
 
 const WEEK = 7;
 
 export interface Day {
-  /** Midnight in the person's time zone. */
+  /** Midnight in the user's time zone. */
   readonly date: Date;
-  /** It belongs to the month itself, not to the end or begin of a neighbour. */
+  /** False for the leading and trailing days of adjacent months. */
   readonly inside: boolean;
   readonly counts: Counts;
 }
@@ -19,7 +19,7 @@ export function spanOf(month: Date): readonly [Date, Date] {
   return [addDays(first, -weekday(first)), addDays(last, WEEK - weekday(last))];
 }
 
-/** The moments at which the days of a month begin, and the end of the last one. */
+/** The start of each day shown, and the end of the last one. */
 export function boundsOf(month: Date): readonly Date[] {
   const [first, end] = spanOf(month);
   const bounds = [first];
@@ -41,7 +41,7 @@ export function daysOf(month: Date, counts: readonly Counts[]): readonly Day[] {
     }));
 }
 
-/** Calendar days, whatever the clocks do in the night. */
+/** Adds calendar days, regardless of daylight saving time. */
 export function addDays(date: Date, count: number): Date {
   return new Date(date.getFullYear(), date.getMonth(), date.getDate() + count);
 }

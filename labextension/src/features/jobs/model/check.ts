@@ -1,4 +1,4 @@
-/** What the server says of a job that is not kept yet. */
+/** Types for the server's validation of an unsaved job. */
 
 import type * as Rest from '../../../generated/rest.js';
 import { objectsOf, textOf } from '../../../model/entry.js';

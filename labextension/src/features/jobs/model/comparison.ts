@@ -1,4 +1,4 @@
-/** What differs between two runs of a job: what they got, what came of them, how long they took. */
+/** Compares the state, duration, parameters and results of two job runs. */
 
 import { sameJson, typedText, type JsonObject } from '../../../model/entry.js';
 import { durationOf, type JobRun } from './jobs.js';
@@ -7,11 +7,11 @@ import { spanText } from '../../../model/moment.js';
 export interface Row {
   readonly kind: 'run' | 'parameter' | 'result';
   readonly name: string;
-  /** Empty: it had none. */
+  /** Empty if the run has no such value. */
   readonly one: string;
   readonly other: string;
   readonly same: boolean;
-  /** How much the second one is above the first, where both are numbers: `+12%`. */
+  /** The relative change, if both values are numbers: `+12%`. */
   readonly change: string;
 }
 

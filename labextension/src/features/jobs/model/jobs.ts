@@ -1,4 +1,4 @@
-/** Jobs and their runs, as the server tells of them (`vgd_kernel/features/jobs/model.py`). */
+/** Types and parsers for jobs and their runs (`vgd_kernel/features/jobs/model.py`). */
 
 import type * as Rest from '../../../generated/rest.js';
 import { ownerOf } from '../../../model/spaces.js';
@@ -7,13 +7,13 @@ import { isObject, type Json, type JsonObject } from '../../../model/entry.js';
 export type JobRun = Rest.JobRun;
 export type Progress = NonNullable<JobRun['progress']>;
 
-/** Its `owner` is empty for somebody without a name. */
+/** `owner` is empty for an anonymous user. */
 export interface Job extends Rest.Job {
-  /** All that a person says of it, for its form. */
+  /** The editable fields, for the job form. */
   readonly plan: JsonObject;
 }
 
-/** A run that is to come. */
+/** An upcoming run. */
 export type Coming = Rest.Responses['listComingRuns']['coming'][number];
 
 /** Fields of a job that the server sets. */
@@ -46,14 +46,14 @@ function withoutTokenIds(run: JobRun): JobRun {
   return { ...run, cause: causeOf(run.cause), error };
 }
 
-/** How many runs of a day there are, by their states; `coming`: the clock will start them. */
+/** A day's number of runs by state; `coming` counts the upcoming scheduled runs. */
 export type Counts = ReadonlyMap<string, number>;
 
 export function parseCounts(data: unknown): Counts[] {
   return (data as Rest.Responses['countRuns']).days.map(day => new Map(Object.entries(day)));
 }
 
-/** Who comes with a token alone has no name that would say something. */
+/** Replaces the generated id of a token-only user with "a user". */
 function causeOf(cause: string): string {
   return cause
     .split(' ')
@@ -69,14 +69,14 @@ export function isOver({ state }: JobRun): boolean {
   return state !== 'queued' && state !== 'running';
 }
 
-/** Why notifications about a run have not reached everybody; empty when they have. */
+/** The delivery errors of a run's notifications; empty if all were delivered. */
 export function undeliveredText(run: JobRun | null | undefined): string {
   return Object.entries(run?.undelivered ?? {})
     .map(([to, problem]) => `Notification to ${to}: ${problem}`)
     .join('\n');
 }
 
-/** How long it took; 0: it has not ended, or never began. */
+/** The duration in seconds; 0 if the run has not finished or never started. */
 export function durationOf({ started, finished }: JobRun): number {
   return started && finished ? Math.max(0, finished - started) : 0;
 }

@@ -1,8 +1,8 @@
-/** A job while it is written: fields by their path, as the server names them (`retries.times`). */
+/** Reads and sets the fields of a job by dotted path, such as `retries.times`. */
 
 import { isObject, type Json, type JsonObject } from '../../../model/entry.js';
 
-/** What stands at a path; undefined: nothing. */
+/** Returns the value at a path, or undefined. */
 export function fieldAt(plan: Json | undefined, path: string): Json | undefined {
   let value = plan;
   for (const key of path.split('.')) {
@@ -31,7 +31,7 @@ function put(
   const { [key]: before, ...others } = isObject(holder) ? holder : {};
   const next = rest.length > 0 ? put(before, rest, value) : value;
   if (next === undefined) return others;
-  // a field that is there keeps its place
+  // an existing field keeps its position
   return before === undefined
     ? { ...others, [key]: next }
     : { ...(holder as JsonObject), [key]: next };

@@ -1,10 +1,10 @@
-/** Results over the runs of a job, as pictures that the canvas can draw. */
+/** Builds charts of a job's results over time. */
 
 import { isObject } from '../../../model/entry.js';
 import { parseFigure, type Picture } from '../../../model/figure.js';
 import { durationOf, type JobRun } from './jobs.js';
 
-/** A picture for each result that is a number, then for the duration, then the newest figures. */
+/** One chart per numeric result, one for the duration, then the latest run's Plotly figures. */
 export function picturesOf(runs: readonly JobRun[]): Picture[] {
   const done = runs.filter(({ state }) => state === 'succeeded').toReversed();
   const names = new Set(done.flatMap(run => Object.keys(run.results)));

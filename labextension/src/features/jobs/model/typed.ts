@@ -1,15 +1,15 @@
-/** Values that a person types for parameters whose type the notebook does not say. */
+/** Parses the values entered for job parameters that have no declared type. */
 
 import { isObject, type Json, type JsonObject } from '../../../model/entry.js';
 import type { Parameter } from './check.js';
 
-/** Python's words; a text is true there, also the text "False". */
+/** Python literals. As a string, even "False" would be truthy. */
 const WORDS: Readonly<Record<string, Json>> = { True: true, False: false, None: null };
 
-/** Numbers that Python takes and JSON does not: `.5`, `5.`. */
+/** Numbers that are valid in Python but not in JSON: `.5`, `5.`. */
 const SHORT_NUMBER = /^-?(\d+\.|\.\d+)(e[+-]?\d+)?$/iu;
 
-/** What a typed text means, as on the command line: a word of Python, JSON, or the text itself. */
+/** Parses input as on the command line: a Python literal, JSON, or else a string. */
 export function readText(text: string): Json {
   if (Object.hasOwn(WORDS, text)) return WORDS[text] ?? null;
   if (SHORT_NUMBER.test(text)) return Number(text);
@@ -21,9 +21,9 @@ export function readText(text: string): Json {
 }
 
 /**
- * The job with the texts read that were typed for parameters of any type.
+ * Returns the job with the input for untyped parameters parsed.
  *
- * @param before The job before it was changed: a text that it has is one.
+ * §param before The job before editing. Its unchanged strings stay strings.
  */
 export function withTypedValues(
   plan: JsonObject,

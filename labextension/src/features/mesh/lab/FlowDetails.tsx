@@ -1,4 +1,4 @@
-/** A deployment that was reached from a machine: as it is now, its log, and its file. */
+/** The details of a deployment in the Mesh panel: its state, log and flow file. */
 
 import { useCallback, useEffect, useMemo, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

@@ -1,4 +1,4 @@
-/** One machine of the mesh: what it is, what runs there, and how it reaches the others. */
+/** The details of a machine in the Mesh panel: its properties, flows and links. */
 
 import type { JSX } from 'react';
 import { rateText } from '../../../canvas/overlay/figures.js';

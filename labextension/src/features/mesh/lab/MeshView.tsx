@@ -1,4 +1,4 @@
-/** The Mesh panel: a summary, the picture, details beside it, and the last day below. */
+/** The Mesh panel: a summary, the diagram, a details pane and the 24-hour timeline. */
 
 import { useState, type JSX } from 'react';
 import type { MeshPicture } from '../model/mesh.js';

@@ -1,4 +1,4 @@
-/** The links to look at first, also where there are too many to draw. */
+/** Lists the busiest and the degraded links, which helps when there are too many to draw. */
 
 import type { JSX } from 'react';
 import { shortName, type MeshPicture } from '../model/mesh.js';

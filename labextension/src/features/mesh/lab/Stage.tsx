@@ -1,4 +1,4 @@
-/** The picture itself: machines as buttons, links as lines between them. */
+/** The mesh diagram: machines as buttons, and links as lines between them. */
 
 import { useEffect, useMemo, useRef, useState, type JSX, type KeyboardEvent } from 'react';
 import { flowLevel, percentText } from '../../../canvas/overlay/figures.js';
@@ -12,7 +12,7 @@ import {
 import { courseOf, layOutMesh, spread, type MeshLayout } from '../model/meshLayout.js';
 import { linkText, roleText } from './texts.js';
 
-/** Up to so many links all have their figures written on them; of more, those that matter. */
+/** With more links than this, only wires and degraded links are labeled. */
 const MOST_LABELS = 6;
 
 /** Mean width of a letter of a label. */
@@ -55,7 +55,7 @@ export function Stage({ picture, chosen, query, choose }: StageProps): JSX.Eleme
       marks.set(source === chosen ? target : source, state);
     else if (!chosen && state !== 'up') marks.set(source, state).set(target, state);
   }
-  // one stop for Tab, however many machines there are; the arrows go from one to the next
+  // a single tab stop; the arrow keys move between machines
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === 'Escape') choose('');
     const step = STEPS[event.key];
@@ -147,7 +147,7 @@ function Links(props: {
 }): JSX.Element {
   const { picture, layout, chosen } = props;
   const touches = ({ source, target }: MeshLink): boolean => source === chosen || target === chosen;
-  // those in trouble last, so that they lie on top
+  // draw degraded links last, so that they are on top
   const links = picture.links.toSorted(
     (a, b) => Number(b.state === 'up') - Number(a.state === 'up')
   );

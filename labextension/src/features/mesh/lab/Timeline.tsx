@@ -1,4 +1,4 @@
-/** The last day of the mesh: a slider that turns time back, and the list of changes. */
+/** The mesh's last 24 hours: a time slider and the list of changes. */
 
 import type { JSX } from 'react';
 import type { MeshHistory } from '../model/mesh.js';

@@ -1,4 +1,4 @@
-/** The JupyterLab plug-in of the Mesh panel, a tab of the main area. */
+/** The JupyterLab plugin that adds the Mesh tab. */
 
 import {
   ILayoutRestorer,
@@ -77,7 +77,7 @@ class MeshPanel extends SidePanel {
 
   protected override onAfterAttach(...message: Parameters<SidePanel['processMessage']>): void {
     super.onAfterAttach(...message);
-    this.onAfterShow(); // a tab that is attached in sight is not shown besides
+    this.onAfterShow(); // not called for a tab that is attached already visible
   }
 
   protected override onCloseRequest(): void {

@@ -1,4 +1,4 @@
-/** What the Mesh panel shows: the live picture, or one of the last day. */
+/** The store of the Mesh panel: the live snapshot, the history and a selected past snapshot. */
 
 import { emptyPicture, type MeshHistory, type MeshPicture } from '../model/mesh.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -7,11 +7,11 @@ import { SideStore, type Requests } from '../../../lab/sidebar/store.js';
 export interface MeshFacts {
   readonly live: MeshPicture;
   readonly history: MeshHistory;
-  /** The time that was turned back to; null: now. */
+  /** The selected time; null for now. */
   readonly at: number | null;
-  /** The picture of that time, once it has come. */
+  /** The snapshot at that time, once it has loaded. */
   readonly past: MeshPicture | null;
-  /** Why it has not come. */
+  /** The error from loading it. */
   readonly failure: string;
 }
 
@@ -26,7 +26,7 @@ export class MeshStore extends SideStore<MeshFacts> {
     });
   }
 
-  /** Shows how it was at a time, or with null how it is. */
+  /** Shows the mesh at a past time, or live for null. */
   turnTo(at: number | null): void {
     this.keep(at === null ? { at, past: null, failure: '' } : { at });
     void this.fetchPast();

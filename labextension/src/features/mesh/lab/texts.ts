@@ -1,4 +1,4 @@
-/** Figures of the mesh as texts. */
+/** Formats the latency, loss, roles and times of the Mesh panel. */
 
 import { durationText, percentText, rateText } from '../../../canvas/overlay/figures.js';
 import type { Machine, MeshLink } from '../model/mesh.js';
@@ -16,7 +16,7 @@ export function pathText({ state, via }: MeshLink): string {
   return { up: '', relayed: `via ${via}`, down: 'down' }[state];
 }
 
-/** What stands on a link: only what there is to say. */
+/** A link's label, without empty values. */
 export function linkText(link: MeshLink): string {
   const figures = [
     pathText(link),

@@ -1,4 +1,4 @@
-/** The picture of the mesh and its history, as the server describes them. */
+/** Types and helpers for mesh snapshots, machines and links. */
 
 import type * as Rest from '../../../generated/rest.js';
 
@@ -11,7 +11,7 @@ export function emptyPicture(time = 0): MeshPicture {
   return { time, machines: [], links: [], problems: [], has_gossip: false };
 }
 
-/** Whether a name, a label, a state or a flow of a machine holds a text, in any letter case. */
+/** Whether a machine's name, labels, state or flows contain the query, ignoring case. */
 export function machineMatches(machine: Machine, query: string): boolean {
   const labels = Object.entries(machine.labels).map(([key, value]) => `${key}=${value}`);
   const texts = [machine.name, machine.state, ...labels, ...machine.parts.map(part => part.copy)];
@@ -22,7 +22,7 @@ export function isInTrouble({ state }: Machine): boolean {
   return state !== 'alive' && state !== 'left';
 }
 
-/** The id of a libp2p peer is long, and only its end tells it from others. */
+/** Shortens a libp2p peer id to its end, which is the part that differs. */
 export function shortName({ role, name }: Machine): string {
   return role === 'peer' && name.length > 12 ? `…${name.slice(-8)}` : name;
 }

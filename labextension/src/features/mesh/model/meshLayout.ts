@@ -1,6 +1,6 @@
 /**
- * Where the machines of a mesh stand. A few are cards on a ring, so that no link crosses a card;
- * many are chips in rows, by site, where lines would hide the names: their links are listed.
+ * Lays out the mesh diagram. A few machines are cards on a ring, so that no link crosses a card.
+ * Many are chips in rows by site, and their links are listed, since lines would hide the names.
  */
 
 import { isInTrouble, type Machine, type MeshLink } from './mesh.js';
@@ -9,9 +9,9 @@ import type { Point } from '../../../model/geometry.js';
 export interface MeshLayout {
   readonly shape: 'ring' | 'rows';
   readonly height: number;
-  /** Of each machine. */
+  /** The size of each machine. */
   readonly box: { readonly width: number; readonly height: number };
-  /** The middle of each machine, by id. */
+  /** The center of each machine, by id. */
   readonly places: ReadonlyMap<string, Point>;
   readonly headings: readonly { readonly text: string; readonly y: number }[];
 }
@@ -47,7 +47,7 @@ function onRing(machines: readonly Machine[], width: number, room: number): Mesh
   const reachX = Math.min((width - CARD.width) / 2 - MARGIN, 200 + count * 40);
   const reachY = Math.min((height - CARD.height) / 2 - MARGIN, 100 + count * 30);
   const turns = machines.map((_, index) => (2 * Math.PI * index) / count);
-  // an odd ring has nobody at its lowest point, and would stand too high
+  // center an odd ring, which has no machine at its lowest point
   const lowest = Math.max(...turns.map(turn => -Math.cos(turn)));
   const middleY = height / 2 + ((1 - lowest) / 2) * reachY;
   const places = machines.map(({ id }, index): [string, Point] => {
@@ -104,7 +104,7 @@ function groupOf(machine: Machine): { rank: number; title: string } {
   return { rank: 2, title: site === undefined ? 'Workers' : `Workers at ${site}` };
 }
 
-/** Links that are in trouble, then the wires with the most messages. */
+/** Degraded links, then the wires with the most messages. */
 export function notableLinks(links: readonly MeshLink[]): MeshLink[] {
   return links
     .filter(({ state, kind, loss }) => state !== 'up' || kind === 'wire' || (loss ?? 0) > 0)
@@ -116,7 +116,7 @@ export function notableLinks(links: readonly MeshLink[]): MeshLink[] {
     );
 }
 
-/** The course of a link, through the machine that relays it, and where its figures stand. */
+/** Returns a link's SVG path, through its relay if any, and the position of its label. */
 export function courseOf(from: Point, to: Point, relay?: Point): { path: string; label: Point } {
   const next = relay ?? to;
   return {
@@ -125,7 +125,7 @@ export function courseOf(from: Point, to: Point, relay?: Point): { path: string;
   };
 }
 
-/** Moves labels, each of a width, the shortest way to where they cover no card and no other label. */
+/** Moves each label the shortest distance at which it overlaps no card and no other label. */
 export function spread(
   labels: readonly (Point & { readonly width: number })[],
   { places, box }: MeshLayout

@@ -1,4 +1,4 @@
-/** What a person does with an alert that fires: read its runbook, acknowledge it, silence it. */
+/** The actions for a firing alert: read its runbook, acknowledge it or silence it. */
 
 import type { JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';

@@ -1,4 +1,4 @@
-/** A button that asks the server for a change; it is there only for those who may. */
+/** A button that sends a change request; hidden from users without the permission. */
 
 import type { JSX } from 'react';
 import type { Change } from '../../../lab/sidebar/useChange.js';
@@ -6,7 +6,7 @@ import { useOperations } from './store.js';
 
 export function Ask(props: {
   readonly label: string;
-  /** What it does, where the label does not say all. */
+  /** A tooltip. */
   readonly title?: string;
   readonly needs: 'deployments:run' | 'deployments:change';
   readonly change: Change;

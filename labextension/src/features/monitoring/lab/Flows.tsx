@@ -1,4 +1,4 @@
-/** Every flow as a square, and a table of them, a page at a time. */
+/** The Flows section of the Operations panel: a health grid and a paginated table. */
 
 import { useState, type JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
@@ -110,7 +110,7 @@ export function Flows(): JSX.Element {
   );
 }
 
-/** For the pointer; the table is the way for keys and screen readers. */
+/** For mouse users; the table serves keyboards and screen readers. */
 function Squares({ flows }: { readonly flows: readonly FlowRow[] }): JSX.Element {
   const store = useOperationsStore();
   const { sight } = useOperations();

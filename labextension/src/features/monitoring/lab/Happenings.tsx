@@ -1,4 +1,4 @@
-/** Alerts, incidents and revisions in one list: what happened, why, and what was done. */
+/** The Events section of the Operations panel: alerts, incidents and revisions in one list. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { momentText, spanText } from '../../../model/moment.js';
@@ -11,7 +11,7 @@ const AT_FIRST = 6;
 
 export function Happenings(props: {
   readonly happenings: readonly Happening[];
-  /** The key of one that is to be in sight. */
+  /** The key of the event to scroll into view. */
   readonly picked: string;
 }): JSX.Element {
   const { happenings, picked } = props;

@@ -1,4 +1,4 @@
-/** The Operations panel: how flows do, what happened, and what was done about it. */
+/** The Operations panel: flow health, metrics, a timeline and events. */
 
 import { useMemo, useState, type JSX } from 'react';
 import { timeline } from '../model/charts.js';

@@ -1,4 +1,4 @@
-/** A Plotly figure. The library comes from the server when the first one is drawn. */
+/** Renders a Plotly figure. The library is loaded from the server on first use. */
 
 import { createContext, useContext, useEffect, useRef, useState, type JSX } from 'react';
 import { secondsOf, type Figure } from '../model/charts.js';
@@ -16,9 +16,9 @@ interface PlotProps {
   readonly figure: Figure;
   readonly height: number;
   readonly label: string;
-  /** The person has dragged over a stretch of time. */
+  /** Called when the user drags over a time range. */
   readonly onStretch?: (start: number, end: number) => void;
-  /** The person has clicked a point with this `customdata`. */
+  /** Called with the `customdata` of a clicked point. */
   readonly onPick?: (key: string) => void;
 }
 
@@ -62,7 +62,7 @@ export function Plot(props: PlotProps): JSX.Element {
     if (!plotly) load().then(setPlotly, fail);
     if (!plotly || !box.current || width === 0 || isDragged) return;
     const layout = { ...figure.layout, width, height };
-    // Plotly writes into what it is given
+    // Plotly mutates its arguments
     plotly
       .react(box.current, ...structuredClone([figure.data, layout] as const), CONFIG)
       .then(drawn => {

@@ -1,4 +1,4 @@
-/** What people have silenced or ruled, so that it is not forgotten and can be lifted. */
+/** Lists the active alert silences and self-healing rules, with buttons to remove them. */
 
 import type { JSX } from 'react';
 import { momentOfDay } from '../../../model/moment.js';

@@ -1,4 +1,4 @@
-/** The figures at the top: those of the moment, then those of the last weeks. */
+/** The metric tiles of the Operations panel: current values, then those of recent weeks. */
 
 import type { JSX } from 'react';
 import { spanText } from '../../../model/moment.js';

@@ -1,4 +1,4 @@
-/** The head of the panel: which flow, how long a stretch, and when it ends. */
+/** The header of the Operations panel: the flow filter and the time range. */
 
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';

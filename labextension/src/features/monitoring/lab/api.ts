@@ -1,4 +1,4 @@
-/** What other features may import. */
+/** The public API of the monitoring feature for other features. */
 
 export { outlook } from '../model/charts.js';
 export type { Happening } from '../model/happenings.js';

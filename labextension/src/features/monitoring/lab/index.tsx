@@ -1,4 +1,4 @@
-/** The JupyterLab plug-in of the Operations panel: a tab of the main area. */
+/** The JupyterLab plugin that adds the Operations tab. */
 
 import { LabIcon } from '@jupyterlab/ui-components';
 import { tabPlugin } from '../../../lab/sidebar/tabPlugin.js';

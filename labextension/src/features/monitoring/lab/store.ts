@@ -1,4 +1,4 @@
-/** What the Operations panel shows: as many requests for 500 flows as for one. */
+/** The store of the Operations panel. The number of requests does not grow with the flows. */
 
 import { createContext, useContext, type ComponentType, type ReactNode } from 'react';
 import {
@@ -21,14 +21,14 @@ import { SideStore, useSide, type Requests, type Side } from '../../../lab/sideb
 import type { Change } from '../../../lab/sidebar/useChange.js';
 import type * as Rest from '../../../generated/rest.js';
 
-/** What another feature adds to the panel. Its components read their data from `Facts.answers`. */
+/** Another feature's additions to the panel. Its components read their data from `answers`. */
 export interface OperationsExtension {
   /** Polled together with the alerts, with the query parameter `since`. */
   readonly route: string;
   happenings(answer: unknown): readonly Happening[];
   /** Rows for the section "Silences and rules". */
   rules(answer: unknown, change: Change): readonly ReactNode[];
-  /** Rendered at the end of every entry in the list of happenings. */
+  /** Rendered at the end of every entry in the event list. */
   readonly Details: ComponentType<{ readonly happening: Happening }>;
   /** Sections above and below that list. */
   readonly Above: ComponentType;
@@ -37,13 +37,13 @@ export interface OperationsExtension {
 
 export const EXTENSIONS: OperationsExtension[] = [];
 
-/** What the person looks at. */
+/** The selected flow and time range. */
 export interface Sight {
   /** Empty: all flows. */
   readonly flow: string;
   /** In seconds. */
   readonly span: number;
-  /** Seconds since 1970; null: now, and moving on. */
+  /** Seconds since the epoch; null for live updates. */
   readonly end: number | null;
 }
 
@@ -55,23 +55,23 @@ export interface Facts {
   /** The answers for the extensions, by route; undefined where the request has failed. */
   readonly answers: Readonly<Record<string, unknown>>;
   readonly history: History;
-  /** While it stays the same, the history is not asked for again. */
+  /** The history is reloaded only when this key changes. */
   readonly historyMark: string;
-  /** Why parts of these could not be had. */
+  /** The errors of the requests that failed. */
   readonly missing: readonly string[];
 }
 
 type Measured = Pick<Facts, 'overview' | 'recording'>;
 
 const DAY = 86_400;
-/** Availability and the other figures are those of so many days, or of all that is shown. */
+/** The minimum window for availability and the other long-term metrics. */
 const HISTORY_DAYS = 30;
 const HISTORY_EVERY_MS = 15_000;
 const SHORTEST_SPAN = 60;
 const LONGEST_SPAN = 400 * DAY;
 
 export class OperationsStore extends SideStore<Facts> {
-  /** The levels of the past do not change, and those of 500 flows take a while to read. */
+  /** Caches past metrics, which do not change and are slow to read for 500 flows. */
   private past: { readonly sight: Sight; readonly levels: Measured } | null = null;
 
   constructor(api: Requests) {
@@ -88,7 +88,7 @@ export class OperationsStore extends SideStore<Facts> {
     super(api, nothing, () => this.gather());
   }
 
-  /** Looks at another flow or time; a time that is not over yet is now. */
+  /** Selects another flow or time range. An end time in the future means live. */
   turn(change: Partial<Sight>): void {
     const { flow, span, end } = { ...this.getSnapshot().sight, ...change };
     const sight = {
@@ -100,7 +100,7 @@ export class OperationsStore extends SideStore<Facts> {
     this.refresh();
   }
 
-  /** A request that does not count as somebody being there. */
+  /** Sends a GET request that does not count as user activity. */
   peek(path: readonly string[], query: Query = {}): Promise<unknown> {
     return this.api.request('GET', path, undefined, { ...query, no_track_activity: '1' });
   }
@@ -152,7 +152,7 @@ export class OperationsStore extends SideStore<Facts> {
   }
 }
 
-/** The part of a query for series that says when. */
+/** The time range parameters of a series query. */
 export function stretchOf({ span, end }: Pick<Sight, 'span' | 'end'>): Query {
   return { span: String(span), ...(end === null ? {} : { end: String(end) }) };
 }

@@ -1,4 +1,4 @@
-/** Series that a part of the panel needs for itself, kept fresh while the panel is seen. */
+/** A hook that loads time series, and polls them while the panel is visible. */
 
 import { useCallback, useState } from 'react';
 import { NO_RECORDING, type Recording } from '../model/levels.js';
@@ -6,7 +6,7 @@ import type { Query } from '../../../lab/api.js';
 import { useRepeated } from '../../../lab/sidebar/useRepeated.js';
 import { useOperationsStore } from './store.js';
 
-/** @param query Of the route `series`; one with an `end` is asked once. */
+/** §param query The query of the `series` route. With an `end`, it is sent only once. */
 export function useRecording(query: Query): Recording {
   const store = useOperationsStore();
   const [recording, setRecording] = useState(NO_RECORDING);

@@ -1,4 +1,4 @@
-/** The Plotly figures of the panel. Text and grid get their colours from the style sheet. */
+/** Builds the Operations panel's Plotly figures. The style sheet colors the text and grid. */
 
 import type * as Rest from '../../../generated/rest.js';
 import type { Happening, Tone } from './happenings.js';
@@ -51,19 +51,19 @@ const Y_AXIS = {
   ticklabelstandoff: 4
 };
 
-/** Plotly knows no time zones: it gets the time on the person's clock. */
+/** Formats a time in the user's time zone, because Plotly has no time zone support. */
 export function localText(seconds: number): string {
   const shift = new Date(seconds * 1000).getTimezoneOffset() * 60;
   return new Date((seconds - shift) * 1000).toISOString().slice(0, 23);
 }
 
-/** The other way; Plotly leaves out what is zero, so that a text may end after its day or hour. */
+/** The inverse of `localText`. Plotly omits zeros, so the string may end after the day or hour. */
 export function secondsOf(local: string): number {
   const [day = '', time = '00'] = local.split(/[ T]/);
   return new Date(`${day}T${time.includes(':') ? time : `${time}:00`}`).getTime() / 1000;
 }
 
-/** Plotly reads tags and `%{…}` in texts, and does not wrap them. */
+/** Escapes and wraps text: Plotly interprets tags and `%{…}`, and does not wrap lines. */
 export function plainText(text: string): string {
   const lines = text.match(/\S.{0,63}(?=\s|$)|\S{64}/g) ?? [];
   return lines.map(line => line.replace(/[&<>%]/g, it => `&#${it.charCodeAt(0)};`)).join('<br>');
@@ -93,7 +93,7 @@ function filled(color: string): Part {
   return { fill: 'tozeroy', fillcolor: `${color}22` };
 }
 
-/** What happened, and the levels below it, on one axis of time. */
+/** The timeline figure: events above the metric charts, on a shared time axis. */
 export function timeline(recording: Recording, happenings: readonly Happening[]): Figure {
   const { start, end, step, series } = recording;
   const named = (name: string): Series | undefined => series.find(it => it.name === name);
@@ -198,7 +198,7 @@ function across(happening: Happening, start: number, end: number): Part {
 
 const WEEK = 7 * 86_400;
 
-/** A series up to now, then where it is heading, with its range, towards its limit. */
+/** The forecast figure: past values, the projection with its range, and the limit. */
 export function outlook(forecast: Rest.Forecast, past: Recording): Figure {
   const { time, value, limit, reached, kind } = forecast;
   const slopes = [forecast.slope_low, forecast.slope, forecast.slope_high];

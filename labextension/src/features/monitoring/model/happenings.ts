@@ -1,4 +1,4 @@
-/** Alerts, incidents and revisions as one list. */
+/** Merges alerts, incidents and revisions into one list of events. */
 
 import type * as Rest from '../../../generated/rest.js';
 import { ownerOf } from '../../../model/spaces.js';
@@ -8,14 +8,14 @@ export type Tone = 'bad' | 'warn' | 'good' | 'plain';
 export interface Happening {
   readonly key: string;
   readonly kind: 'alert' | 'incident' | 'revision';
-  /** Empty: it is about a worker, or the platform. */
+  /** Empty for an event about a worker or the platform. */
   readonly flow: string;
   readonly title: string;
   readonly sentence: string;
   readonly detail: string;
   readonly tone: Tone;
   readonly start: number;
-  /** Null while it goes on. */
+  /** Null while it is ongoing. */
   readonly end: number | null;
   readonly alert?: Rest.Alert;
 }
@@ -74,7 +74,7 @@ function parseRevision(item: Rest.History['revisions'][number]): Happening {
   };
 }
 
-/** Those of a flow (empty: of all) that touch a stretch of time: open ones first, then the newest. */
+/** The events of a flow (of all, if empty) in a time range: ongoing first, then the newest. */
 export function happeningsIn(
   all: readonly Happening[],
   flow: string,

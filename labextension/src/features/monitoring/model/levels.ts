@@ -1,4 +1,4 @@
-/** How flows do: the server's overview and its time series. Times are seconds since 1970. */
+/** Types and helpers for flow metrics and time series. Times are seconds since the epoch. */
 
 import type * as Rest from '../../../generated/rest.js';
 
@@ -25,12 +25,12 @@ export type Series = Recording['series'][number];
 
 export const NO_RECORDING: Recording = { start: 0, end: 0, step: 0, series: [], names: [] };
 
-/** What people read; it agrees with the state in the side bar. `health` gives the color. */
+/** The label to display, which matches the sidebar's state. `health` determines the color. */
 export function healthLabel({ label, health }: FlowRow): string {
   return label ?? health;
 }
 
-/** A short recording without the empty time before its first value, so that a new flow fills it. */
+/** Trims the empty start of a short range, so that a new flow fills the chart. */
 export function sinceFirst(recording: Recording): Recording {
   const { start, end, series } = recording;
   if (end - start > 900) return recording;

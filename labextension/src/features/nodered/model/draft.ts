@@ -1,4 +1,4 @@
-/** The flows in the editor, and how they differ from the deployed ones. */
+/** The served editor's draft: its flows and credentials, compared with the deployed ones. */
 
 import { sameJson, tabOf, type Entry, type JsonObject } from '../../../model/entry.js';
 import { FlowDoc } from '../../../model/flow.js';
@@ -9,7 +9,7 @@ export interface Deployed {
   readonly rev: string;
 }
 
-/** The twin of `DraftSecrets` in `drafts.py`. */
+/** Mirrors `DraftSecrets` in `drafts.py`. */
 interface Secrets {
   readonly origin: string;
   readonly values: Readonly<Record<string, string>>;
@@ -40,7 +40,7 @@ export class Draft {
     this.base = { flows: this.entries, rev: deployed.rev };
   }
 
-  /** Merges what someone else has deployed. Undo cannot take that back. */
+  /** Merges what someone else has deployed. This cannot be undone. */
   merge(deployed: Deployed): void {
     const [before, ours] = [this.base.flows, this.entries];
     if (sameJson(before, ours)) this.doc.load(JSON.stringify(deployed.flows));

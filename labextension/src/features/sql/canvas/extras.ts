@@ -6,6 +6,6 @@ export interface DatabaseOptions {
 }
 
 export interface DatabaseExtras {
-  /** Fills an element with what shows the tables and rows of a database. */
+  /** Renders the database's table list and row preview into `parent`. */
   databaseView(parent: HTMLElement, options: DatabaseOptions): void;
 }

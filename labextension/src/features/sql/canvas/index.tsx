@@ -1,4 +1,4 @@
-/** Values for a preview, and below them what the database has; that part comes with the extras. */
+/** The sql node's form control: preview values, and the lazily loaded database browser. */
 
 import { useEffect, useRef, type JSX } from 'react';
 import { useExtras } from '../../../canvas/context.js';

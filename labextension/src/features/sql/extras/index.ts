@@ -1,4 +1,4 @@
-/** Tables and rows of a database, for the form of the sql node. All that it shows is set as text. */
+/** The sql node's database browser: tables and a row preview. All content is inserted as text. */
 
 import type { DatabaseExtras, DatabaseOptions } from '../canvas/extras.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -18,10 +18,10 @@ interface Preview {
 /** What to show, and the sentence below it. */
 type Shown = readonly [HTMLElement[], string];
 
-/** With more tables than this their columns begin folded. */
+/** With more tables than this, they start collapsed. */
 const MOST_OPEN = 3;
 
-/** Nobody is asked before a button is pressed: opening a form must not reach a server. */
+/** Queries only when a button is pressed, because opening a form must not contact a server. */
 function databaseView(parent: HTMLElement, { ask }: DatabaseOptions): void {
   const body = element('div', 'vgd-database-body');
   body.hidden = true;

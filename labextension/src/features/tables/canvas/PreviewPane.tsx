@@ -1,4 +1,4 @@
-/** Below the form of a table node: what it would send, following each edit. */
+/** The preview of a table node's output below its form, updated on each edit. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { NO_PREVIEW, sizeText, tableOf, type Column, type Table } from '../model/tables.js';
@@ -72,7 +72,7 @@ export function PreviewPane(props: Previewing & { readonly node: string }): JSX.
   );
 }
 
-/** What stands in place of a preview, and the button that brings one. */
+/** Explains why there is no preview, with a button that loads one. */
 function Lacking({ preview, node, reload }: Previewing & { node: string }): JSX.Element | null {
   const { host } = useEditor();
   const { needs, address } = preview;
@@ -103,7 +103,7 @@ function Lacking({ preview, node, reload }: Previewing & { node: string }): JSX.
   );
 }
 
-/** The first column that the table had not before is brought into sight. */
+/** The preview's rows, scrolled to the first new column. */
 function Rows({ table, before }: { table: Table; before: Table | undefined }): JSX.Element {
   const element = useRef<HTMLTableElement>(null);
   const old = new Set(before?.columns.map(({ name }) => name));

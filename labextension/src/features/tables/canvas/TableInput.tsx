@@ -1,4 +1,6 @@
-/** Fields that know the table: columns and values to choose, expressions, guesses, files. */
+/**
+ * Form controls for table nodes: column and value pickers, expressions, detected options, files.
+ */
 
 import { useContext, useEffect, useMemo, useState, type JSX } from 'react';
 import { typedText, wiresOf } from '../../../model/entry.js';
@@ -14,7 +16,7 @@ import type { FeatureControlProps } from '../../../canvas/form/Fields.js';
 
 type TableInputProps = FeatureControlProps<'table'>;
 
-/** While no table is known, names and values are typed. */
+/** Falls back to text input while the table is unknown. */
 export function TableInput(props: TableInputProps): JSX.Element {
   const { field, value, draft, onChange } = props;
   const table = tableOf(useContext(PreviewContext), field.table);
@@ -33,7 +35,7 @@ export function TableInput(props: TableInputProps): JSX.Element {
       return <SelectInput {...props} open choices={[none, ...choices]} />;
     }
     case 'columns': {
-      // a field that was a text before there were lists stays one
+      // a field that was a string before lists were supported stays a string
       const isText = typeof field.initial === 'string';
       if (!table) return isText ? <TextInput {...props} /> : <TextsInput {...props} />;
       const names = typeof value === 'string' ? value.split(',').map(name => name.trim()) : value;
@@ -91,7 +93,7 @@ function Expression(props: TableInputProps & { readonly columns: readonly Column
   );
 }
 
-/** A choice whose first item is what was guessed; without choices, a text that shows the guess. */
+/** A dropdown that starts with the detected value, or a text input with it as the placeholder. */
 function Guessed(props: TableInputProps): JSX.Element {
   const { field, path, value, onChange } = props;
   const { guesses, offers } = useContext(PreviewContext);
@@ -154,15 +156,14 @@ function FilePath(props: TableInputProps): JSX.Element {
   return <Suggesting {...props} placeholder={props.field.empty} options={files} />;
 }
 
-// Two ways to choose in place of typing: one of many beside a text, and several from a list.
 
-/** A value, and what is said beside it. */
+/** A value and its note. */
 type Option = readonly [string, string];
 
-/** With more options than this, a list has a field to search in it. */
+/** A list with more options than this gets a search box. */
 const FEW = 8;
 
-/** A text with a menu beside it, which offers everything whatever is typed. */
+/** A text input with a dropdown that lists all options, regardless of the input. */
 function Suggesting(
   props: InputProps & { readonly options: readonly Option[]; readonly placeholder?: string }
 ): JSX.Element {
@@ -193,14 +194,14 @@ function Suggesting(
 
 interface ChecksProps extends Omit<InputProps, 'onChange'> {
   readonly options: readonly Option[];
-  /** What it means that nothing is chosen. */
+  /** The meaning of an empty selection. */
   readonly empty: string;
-  /** What is searched for can be chosen, too, when the list does not have it. */
+  /** Also allows the search text itself to be selected. */
   readonly isOpen?: boolean;
   readonly onChange: (chosen: string[]) => void;
 }
 
-/** The value is a list in the order of choosing; what the table has no more comes first. */
+/** A checkbox list. The value is in selection order; items that the table lacks are shown first. */
 function Checks(props: ChecksProps): JSX.Element {
   const { id, value, options, empty, isOpen = false, title, testId, onChange } = props;
   const [search, setSearch] = useState('');

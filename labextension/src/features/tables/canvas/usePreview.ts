@@ -1,4 +1,4 @@
-/** Asks the kernel what a node would make of its table, each time its form changes. */
+/** A hook that requests a table node's preview from the kernel whenever its form changes. */
 
 import { createContext, useEffect, useMemo, useRef, useState } from 'react';
 import { newId, type Entry, type JsonObject } from '../../../model/entry.js';
@@ -7,24 +7,24 @@ import { NO_PREVIEW, parsePreview, type TablePreview } from '../model/tables.js'
 import { useEditor, useLive, useSnapshot } from '../../../canvas/context.js';
 import type { Draft } from '../../../canvas/form/form.js';
 
-/** A pause in typing. */
+/** Debounce delay. */
 const PAUSE_MS = 150;
 
-/** URLs that the person has agreed to read, for as long as the page is open. */
+/** URLs that the user has allowed, until the page closes. */
 const addresses = new Set<string>();
 
 export interface Previewing {
   readonly preview: TablePreview;
   /** The preview is of an earlier state of the form, or there is none yet. */
   readonly isStale: boolean;
-  /** Reads everything anew; with an address, that may be read from now on. */
+  /** Reloads the data. An `address` is allowed from now on. */
   readonly reload: (address?: string) => void;
 }
 
-/** What the fields of a form know of its tables. */
+/** Gives a form's fields the preview of its tables. */
 export const PreviewContext = createContext<TablePreview>(NO_PREVIEW);
 
-/** Null for a node without a preview, and where nobody can be asked. */
+/** Null if the node has no preview or the host has no kernel. */
 export function usePreview(entry: Entry, values: Draft): Previewing | null {
   const { host, store, live, palette } = useEditor();
   const isOn =
@@ -34,7 +34,7 @@ export function usePreview(entry: Entry, values: Draft): Previewing | null {
   const [visit, setVisit] = useState(newId);
   const [answer, setAnswer] = useState<{ to: unknown; preview: TablePreview } | null>(null);
   const needsRun = answer?.preview.needs === 'run';
-  // only while it waits for a run does a message that arrives count as a change
+  // an incoming message triggers a reload only while the preview needs a run
   const received = useLive(
     live,
     view => (needsRun ? view.node(entry.id).received : 0),
@@ -45,7 +45,7 @@ export function usePreview(entry: Entry, values: Draft): Previewing | null {
     () => ({ draft, entries, visit, received }),
     [draft, entries, visit, received]
   );
-  const turn = useRef<Promise<unknown>>(Promise.resolve()); // one question at a time
+  const turn = useRef<Promise<unknown>>(Promise.resolve()); // one request at a time
   useEffect(() => {
     if (question.draft === '') return undefined;
     let isOver = false;

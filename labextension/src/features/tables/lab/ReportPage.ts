@@ -1,9 +1,11 @@
-/** A report page in a frame. Its scripts run, but apart from JupyterLab and without a network. */
+/**
+ * Shows a report in a sandboxed iframe. Its scripts can access neither JupyterLab nor the network.
+ */
 
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import { Widget } from '@lumino/widgets';
 
-/** Any file may have the name of a report, so it gets this policy whether it has one or not. */
+/** Any file can be named like a report, so this policy is always added. */
 const POLICY = `<meta http-equiv="Content-Security-Policy" content="${[
   "default-src 'none'",
   "script-src 'unsafe-inline' 'unsafe-eval'",

@@ -94,7 +94,7 @@ const reportPlugin: JupyterFrontEndPlugin<void> = {
   }
 };
 
-/** Shows each page that a flow writes, while the tab can be seen. */
+/** Reloads the report when a flow rewrites it, while the tab is visible. */
 function followFile(tab: ReportTab, contents: Contents.IManager): void {
   const { context } = tab;
   const look = async (): Promise<void> => {
@@ -144,7 +144,10 @@ function fileAt(contents: Contents.IManager, path: string): Promise<Contents.IMo
   return contents.get(path, { content: false }).catch(() => null);
 }
 
-/** Returns a path from the server's root; behind a link or `~` that is its longest end that exists. */
+/**
+ * Returns the path relative to the server's root. With a symlink or `~`, that is the longest suffix
+ * that exists.
+ */
 async function servedPath(contents: Contents.IManager, absolute: string): Promise<string> {
   const root = `${PageConfig.getOption('serverRoot')}/`;
   if (root !== '/' && absolute.startsWith(root)) return absolute.slice(root.length);

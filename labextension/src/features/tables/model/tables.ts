@@ -1,4 +1,4 @@
-/** What a form knows of tables: the answer to `table.preview` (`features/tables/inspection`). */
+/** Table previews (`table.preview`, `features/tables/inspection`) and expression completion. */
 
 import type { Completion, Completions } from '../../../model/completion.js';
 import { isObject } from '../../../model/entry.js';
@@ -7,13 +7,13 @@ export interface Column {
   readonly name: string;
   readonly type: 'number' | 'text' | 'date' | 'boolean';
   readonly example: string;
-  /** Of the first columns only, as `bars` and `range` are. */
+  /** Only set for the first columns, like `bars` and `range`. */
   readonly missing?: number;
   readonly bars?: readonly Counted[];
   readonly range?: string;
 }
 
-/** A text and how often it occurs. */
+/** A value and its count. */
 export type Counted = readonly [string, number];
 
 export interface Table {
@@ -35,12 +35,12 @@ export interface Term {
 export interface TableProblem {
   readonly text: string;
   readonly field?: string;
-  /** The wrong part of the field's text, in code points. */
+  /** The invalid range of the field's text, in code points. */
   readonly span?: readonly [number, number] | null;
 }
 
 export interface TablePreview {
-  /** The tables that arrive, by the name that fields have for them. */
+  /** The input tables, by the names that fields use for them. */
   readonly inputs: Readonly<Record<string, Table>>;
   readonly result: Table | null;
   readonly figures: readonly unknown[];
@@ -51,7 +51,7 @@ export interface TablePreview {
   /** Only the beginning of the data was used. */
   readonly isCut: boolean;
   readonly problem: TableProblem | null;
-  /** What is lacking: a wire, a run of the steps before, or consent to read `address`. */
+  /** The missing prerequisite: a wire, an upstream run, or consent to read `address`. */
   readonly needs: '' | 'wire' | 'run' | 'consent';
   readonly address: string;
 }
@@ -70,7 +70,7 @@ export const NO_PREVIEW: TablePreview = {
   address: ''
 };
 
-/** Reads an answer. While the form is wrong, the last result stays in sight, or else what arrives. */
+/** Parses a response. While the form is invalid, keeps the last result or else shows the input. */
 export function parsePreview(data: unknown, before: TablePreview = NO_PREVIEW): TablePreview {
   const answer = isObject(data) ? data : {};
   const preview = { ...NO_PREVIEW, ...answer };
@@ -108,7 +108,7 @@ const NAME = /^[\p{L}_][\p{L}\p{N}_]*$/u;
 /** Complete quotations, then the one that is open or the word at the end. */
 const TAIL = /"[^"]*"|'[^']*'|`[^`]*`|(["'`][^]*|[\p{L}\p{N}_]+)$/gu;
 
-/** What fits at the end of the beginning of an expression: columns, then functions and words. */
+/** Completions for the expression before the cursor: columns, then functions and keywords. */
 export function completeExpression(
   before: string,
   columns: readonly Column[],

@@ -1,6 +1,6 @@
 /**
- * What a model wrote, drawn from marked's tokens. HTML in it stays text, and an image is a link:
- * its address could carry the conversation to a stranger, so nothing is loaded unasked.
+ * Renders a model's Markdown response from marked's tokens. HTML is shown as text. Images become
+ * links, because loading a URL could leak the conversation to a third party.
  */
 
 import type { MarkedToken, Token, Tokens } from 'marked';
@@ -8,7 +8,7 @@ import { Fragment, memo, useContext, type JSX, type ReactNode } from 'react';
 import { CopyButton } from './buttons.js';
 import { LexerContext, type ChatExtras } from './lexer.js';
 
-/** Longer texts are shown as they are: some of Markdown takes quadratic time. */
+/** Longer responses are shown as plain text: some Markdown takes quadratic time to parse. */
 const MOST_CHARACTERS = 40_000;
 const MOST_DEPTH = 24;
 
@@ -31,7 +31,7 @@ export const AnswerText = memo(function AnswerText({ text }: { text: string }): 
   );
 });
 
-/** A link, if it leads to the web or to a mailbox; else its text alone. */
+/** A link for http, https and mailto URLs; otherwise only its text. */
 export function Link({ href, children }: { href: string; children: ReactNode }): JSX.Element {
   if (!/^(https?:\/\/|mailto:)/i.test(href)) return <>{children}</>;
   return (

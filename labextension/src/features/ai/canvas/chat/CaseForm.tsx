@@ -1,4 +1,4 @@
-/** Asks what a conversation is to be called as a test case of the flow, and how it is played. */
+/** The form that saves a conversation as a test case, with a live or a recorded model. */
 
 import { useState, type JSX } from 'react';
 

@@ -1,4 +1,4 @@
-/** A chat with a flow: the same in the side bar of the canvas, under a cell and on its own page. */
+/** The chat component, used in the canvas sidebar, in a cell output and on the chat page. */
 
 import { useEffect, useRef, useState, useSyncExternalStore, type JSX, type ReactNode } from 'react';
 import { ChatStore, type ChatOptions, type ChatState } from '../../model/chat/store.js';
@@ -10,7 +10,7 @@ import { Composer } from './Composer.js';
 import { Conversations } from './Conversations.js';
 import { TurnView } from './TurnView.js';
 
-/** Who has scrolled up further than this reads, and is not pulled down by what comes. */
+/** Auto-scroll stops when the user scrolls up further than this. */
 const NEAR_END_PX = 40;
 
 export function createChatStore(options: Omit<ChatOptions, 'pause'>): ChatStore {
@@ -19,7 +19,7 @@ export function createChatStore(options: Omit<ChatOptions, 'pause'>): ChatStore 
 
 export function Chat(props: {
   readonly store: ChatStore;
-  /** Stands in the place of the title. */
+  /** Replaces the title. */
   readonly head?: ReactNode;
   /** Adds the conversation to the flow's test cases; absent where the flow cannot be changed. */
   readonly saveCase?: ((name: string, isLive: boolean) => Promise<unknown>) | undefined;
@@ -113,7 +113,7 @@ export function Chat(props: {
   );
 }
 
-/** What stands in a chat that has no messages. */
+/** The placeholder of a chat without messages. */
 export function Empty({ children }: { children: ReactNode }): JSX.Element {
   return (
     <div className="vgd-chat-empty">

@@ -1,4 +1,4 @@
-/** The chat in the side bar, with a `chat in` node of the run or the deployment that is shown. */
+/** The sidebar panel for chatting with a `chat in` node of the current run or deployment. */
 
 import {
   useEffect,
@@ -19,13 +19,13 @@ import { useEditor, useLive, useSnapshot } from '../../../../canvas/context.js';
 import { Chat, createChatStore, Empty } from './Chat.js';
 import { LexerContext, type ChatExtras } from './lexer.js';
 
-/** The server answers the questions of a canvas in turn, so a look must not hold up the others. */
+/** The server answers a canvas's requests in order, so a long poll must not delay the others. */
 const WAIT_S = 0.4;
 
-/** Those who may only watch a deployment may ask all others. */
+/** Requests that change state. Users with view-only access can make all other requests. */
 const DOING = ['delete', 'rate', 'reply', 'say', 'stop'];
 
-/** By flow and node: the conversation to show again when the panel was closed in between. */
+/** The last conversation by flow and node, restored when the panel is reopened. */
 const shownBefore = new WeakMap<FlowStore, Map<string, string>>();
 
 export function ChatPanel(): JSX.Element {

@@ -1,4 +1,4 @@
-/** Where a message is written: Enter sends it; a file is chosen, pasted or dropped. */
+/** The chat's message input. Enter sends; a file can be picked, pasted or dropped. */
 
 import { useLayoutEffect, useRef, useState, type JSX, type SyntheticEvent } from 'react';
 import type { ChatState, ChatStore } from '../../model/chat/store.js';
@@ -38,7 +38,7 @@ export function Composer({ store, state }: { store: ChatStore; state: ChatState 
       setUpload(since => (since === upload ? undefined : since));
       return;
     }
-    setText(since => since || text); // it was refused: nothing is lost
+    setText(since => since || text); // rejected: restore the draft
     setImage(since => since || image);
   };
   const attach = (event: SyntheticEvent, files: FileList | null): void => {

@@ -1,4 +1,4 @@
-/** The earlier conversations, newest first. */
+/** The list of past conversations, newest first. */
 
 import { useCallback, useEffect, useState, type JSX } from 'react';
 import type { ChatStore } from '../../model/chat/store.js';

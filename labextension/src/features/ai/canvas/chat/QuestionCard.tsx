@@ -1,4 +1,4 @@
-/** What the flow asks of the person in the middle of an answer: a choice, a text, an approval. */
+/** A question that the flow asks during a chat response: a choice, free text or an approval. */
 
 import { useState, type JSX } from 'react';
 import type { Question } from '../../model/chat/turn.js';

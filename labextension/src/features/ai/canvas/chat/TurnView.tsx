@@ -1,4 +1,4 @@
-/** A message and its answer: tools, questions, text, sources, error, thumbs and cost. */
+/** One chat turn: the message, tool calls, questions, response, sources, rating and cost. */
 
 import { memo, useEffect, useState, type JSX } from 'react';
 import type { ChatStore } from '../../model/chat/store.js';
@@ -28,7 +28,7 @@ export const TurnView = memo(function TurnView(
     const image = turn.hasImage ? textOf(await store.ask('image', { turn: turn.id })) : '';
     void store.say(turn.text, image);
   };
-  // below the text while they wait, since they may be about it
+  // pending questions go below the text, since they may refer to it
   const cards = turn.questions.map(question => (
     <QuestionCard
       key={question.id}

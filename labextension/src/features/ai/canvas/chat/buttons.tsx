@@ -1,4 +1,4 @@
-/** The small buttons of a chat, which also stands where there is no canvas around it. */
+/** Icon buttons for the chat, which is also used without a canvas. */
 
 import { useState, type JSX } from 'react';
 import { Icon } from '../../../../canvas/icons.js';
@@ -27,7 +27,7 @@ export function IconButton(props: {
   );
 }
 
-/** Absent on pages without HTTPS, to which browsers give no clipboard. */
+/** Renders nothing without HTTPS, where browsers have no clipboard API. */
 export function CopyButton({ text, label }: { text: string; label: string }): JSX.Element | null {
   const [isCopied, setCopied] = useState(false);
   if (!('clipboard' in navigator)) return null;

@@ -1,4 +1,4 @@
-/** An image file as a data URL that a model takes: photos are scaled down on the way. */
+/** Converts an image file to a data URL for a model, scaling down large photos. */
 
 /** Longest side; providers scale larger ones to about this themselves. */
 const MOST_PX = 1568;
@@ -30,7 +30,7 @@ function scaled(bitmap: ImageBitmap, scale: number): Promise<Blob> {
   const canvas = new OffscreenCanvas(side(bitmap.width), side(bitmap.height));
   const pen = canvas.getContext('2d');
   if (pen) {
-    pen.fillStyle = 'white'; // JPEG would make what is transparent black
+    pen.fillStyle = 'white'; // JPEG would turn transparent pixels black
     pen.fillRect(0, 0, canvas.width, canvas.height);
     pen.drawImage(bitmap, 0, 0, canvas.width, canvas.height);
   }

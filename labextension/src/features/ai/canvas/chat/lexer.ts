@@ -1,4 +1,4 @@
-/** The Markdown lexer is large, so the canvas loads it only when a chat is shown. */
+/** The React context for the chat's Markdown lexer, which is large and loaded lazily. */
 
 import type { Token } from 'marked';
 import { createContext } from 'react';

@@ -1,4 +1,4 @@
-/** One question that waits for a person, with what answers it. */
+/** A question that is waiting for a human answer, with the controls to answer it. */
 
 import { useState, type JSX } from 'react';
 import type { Json } from '../../../../model/entry.js';
@@ -64,7 +64,7 @@ export function QuestionCard(props: {
   );
 }
 
-/** A text; a bare address, such as that of a sign-in, can be opened. */
+/** Quoted text. A bare URL, such as a sign-in link, is clickable. */
 function Quote({ text }: { text: string }): JSX.Element {
   return (
     <blockquote tabIndex={0}>
@@ -79,7 +79,7 @@ function Quote({ text }: { text: string }): JSX.Element {
   );
 }
 
-/** What a person approves is shown unfolded: nothing of it hides behind a click. */
+/** Shows the value fully expanded, so that the user sees everything that they approve. */
 function Details({ value }: { value: Json }): JSX.Element {
   if (typeof value !== 'object') return <ValueTree value={value} />;
   return (

@@ -1,4 +1,4 @@
-/** What the flow asks people, and the threads of its graphs. */
+/** The Questions panel: open questions for the user, and the threads of langgraph nodes. */
 
 import { useState, type JSX } from 'react';
 import { parseQuestions, parseThreads } from '../../model/threads.js';
@@ -9,7 +9,7 @@ import { ThreadRow } from './ThreadRow.js';
 
 const EVERY_MS = 1000;
 
-/** Questions, and threads of each graph, that are drawn at once. */
+/** Page size for questions and for each graph's threads. */
 const PAGE = 50;
 
 export function QuestionsPanel(): JSX.Element {

@@ -1,4 +1,4 @@
-/** A thread of a graph; unfolded, its checkpoints, each with its state and a way to go on from it. */
+/** A graph thread as a row that expands to its checkpoints, from which it can be resumed. */
 
 import { useState, type JSX } from 'react';
 import type { JsonObject } from '../../../../model/entry.js';
@@ -9,7 +9,7 @@ import { ValueTree } from '../../../../canvas/values/ValueTree.js';
 import { askOrSay, useAnswer } from '../../../../canvas/watch/asking.js';
 import { NodeLink, useNodeName, When } from '../../../../canvas/watch/parts.js';
 
-/** The checkpoints of a thread are looked up again so often while it is unfolded. */
+/** Polling interval for the checkpoints of an expanded thread. */
 const EVERY_MS = 1000;
 
 type Act = (question: string, args?: JsonObject) => void;

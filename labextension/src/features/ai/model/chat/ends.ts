@@ -1,4 +1,7 @@
-/** Where a chat enters and leaves a flow. Python's twin is `vgd_kernel/features/ai/notebook/chat_wiring.py`. */
+/**
+ * Wires `chat in` and `chat out` nodes into a flow. Mirrors
+ * `vgd_kernel/features/ai/notebook/chat_wiring.py`.
+ */
 
 import { addWire, newEntry } from '../../../../model/commands.js';
 import { isTab, numberOf, tabOf, wiresOf, type Entry } from '../../../../model/entry.js';
@@ -7,7 +10,7 @@ import { builtinName, builtinType, type Palette } from '../../../../model/palett
 
 export const ANSWERING = ['agent', 'answer', 'chat'];
 
-/** Types that stand before those that answer; a chat begins in front of them. */
+/** Node types that prepare the input of a responding node; `chat in` goes before them. */
 const PREPARING = ['prompt', 'rerank', 'retrieve'];
 
 const STEP_X = 200;
@@ -25,7 +28,7 @@ export function nodesOf(
   );
 }
 
-/** Puts a `chat in` before a node that answers, and a `chat out` behind it unless one follows. */
+/** Adds a `chat in` before a responding node, and a `chat out` after it unless one follows. */
 export function addChatEnds(writer: FlowWriter, palette: Palette, answering: Entry): void {
   const entries = writer.entries();
   const targetsOf = (entry: Entry): string[] => wiresOf(entry).flat();
@@ -63,7 +66,7 @@ export function addChatEnds(writer: FlowWriter, palette: Palette, answering: Ent
     }
     return reached;
   };
-  // a wire to a step of a graph would go past the graph
+  // a wire directly to a step would bypass the graph
   const graph = nodesOf(entries, palette, ['langgraph']).find(
     each => isDrawn(each) && behind(each).has(answering.id)
   );

@@ -1,4 +1,4 @@
-/** The conversation that a chat shows: it asks the node, and follows an answer while it grows. */
+/** The chat's state: sends requests to the `chat in` node and polls for streaming responses. */
 
 import { isObject, objectsOf, textOf, type JsonObject } from '../../../../model/entry.js';
 import { reasonOf } from '../../../../model/reason.js';
@@ -12,30 +12,29 @@ import {
   type Upload
 } from './turn.js';
 
-/** Between two looks at an answer; 20 a second read as fluent. */
+/** Polling interval while a response streams; 20 updates per second look smooth. */
 const PAUSE_MS = 50;
 
-/** Between two looks while nothing is expected, or after one that failed. */
+/** Polling interval when idle or after a failure. */
 const LONG_PAUSE_MS = 1500;
 
 export interface ChatState {
   /** Null until the node has answered. */
   readonly about: About | null;
-  /** Empty: a new one, which begins with its first message. */
+  /** Empty for a new conversation, which starts with its first message. */
   readonly conversation: string;
   readonly turns: readonly Turn[];
   readonly isSending: boolean;
-  /** Why the last thing that was asked for did not happen. */
+  /** The error of the last request. */
   readonly problem: string;
 }
 
 export interface ChatOptions {
   readonly ask: AskChat;
-  /** How long the node may hold a look back until there is news. */
+  /** The timeout of a long poll. */
   readonly waitS: number;
-  /** Resolves after so long. */
   readonly pause: (ms: number) => Promise<void>;
-  /** Told which conversation is shown, so that it can be opened again. */
+  /** Called with the current conversation, so that it can be reopened. */
   readonly onShown?: (conversation: string) => void;
 }
 
@@ -48,7 +47,7 @@ export class ChatStore {
     problem: ''
   };
   private readonly listeners = new Set<() => void>();
-  /** Grows when another conversation is shown: what comes late for the one before is dropped. */
+  /** Incremented when the conversation changes, so that stale responses are dropped. */
   private epoch = 0;
 
   constructor(private readonly options: ChatOptions) {}
@@ -84,12 +83,12 @@ export class ChatStore {
     });
   }
 
-  /** Ends the following of an answer; the flow goes on with it. */
+  /** Stops polling. The flow keeps generating the response. */
   close(): void {
     this.epoch += 1;
   }
 
-  /** Sends a message; tells whether the flow took it. */
+  /** Sends a message and returns whether the flow accepted it. */
   async say(text: string, image: string, upload?: Upload): Promise<boolean> {
     const epoch = (this.epoch += 1);
     this.set({ isSending: true });
@@ -110,14 +109,14 @@ export class ChatStore {
     return isTaken;
   }
 
-  /** Does something to a turn (`stop`, `rate`, `reply`) and shows what it is then. */
+  /** Applies `stop`, `rate` or `reply` to a turn and shows the updated turn. */
   async change(name: string, turn: Turn, args: JsonObject = {}): Promise<void> {
     await this.attempt(async () => {
       this.take(parseTurn(await this.ask(name, { turn: turn.id, ...args })));
     });
   }
 
-  /** Shows why something failed; tells whether it worked. */
+  /** Runs `work`, shows its error if it fails, and returns whether it succeeded. */
   async attempt(work: () => Promise<unknown>): Promise<boolean> {
     this.dismiss();
     try {

@@ -1,4 +1,4 @@
-/** What a `chat in` node tells of its conversations; see `vgd_kernel/features/ai/nodes/_turn.py`. */
+/** Types and parsers for a `chat in` node's turns; see `vgd_kernel/features/ai/nodes/_turn.py`. */
 
 import {
   isObject,
@@ -9,7 +9,7 @@ import {
   type JsonObject
 } from '../../../../model/entry.js';
 
-/** Asks a `chat in` node one of its questions. */
+/** Sends a request to a `chat in` node. */
 export type AskChat = (name: string, args?: JsonObject) => Promise<Json>;
 
 const STATES = ['working', 'waiting', 'done', 'stopped', 'failed'] as const;
@@ -17,7 +17,7 @@ const STATES = ['working', 'waiting', 'done', 'stopped', 'failed'] as const;
 export interface ToolCall {
   readonly name: string;
   readonly args: string;
-  /** Null while the tool works. */
+  /** Null while the tool is running. */
   readonly result: string | null;
   readonly isFailed: boolean;
 }
@@ -29,12 +29,12 @@ export interface Source {
   readonly url: string;
 }
 
-/** What the flow asks of the person. */
+/** A question from the flow to the user. */
 export interface Question {
   readonly id: string;
   readonly text: string;
   readonly details: string;
-  /** None: any text will do. */
+  /** Empty for a free-text answer. */
   readonly choices: readonly string[];
   readonly answer: string | null;
 }
@@ -46,10 +46,10 @@ export interface Usage {
   readonly cost: number;
 }
 
-/** One message of the person, and all that the flow did for it. */
+/** One user message and everything that the flow did in response. */
 export interface Turn {
   readonly id: string;
-  /** Grows with each change. */
+  /** Incremented on each change. */
   readonly revision: number;
   readonly state: (typeof STATES)[number];
   readonly text: string;
@@ -65,7 +65,7 @@ export interface Turn {
   readonly questions: readonly Question[];
   readonly usage: Usage;
   readonly seconds: number;
-  /** 1: thumbs up, -1: down, 0: neither. */
+  /** The response was cut off at the token limit. */
   readonly isTruncated: boolean;
   readonly rating: number;
 }
@@ -81,9 +81,9 @@ export interface About {
   readonly title: string;
   readonly greeting: string;
   readonly mostCharacters: number;
-  /** 0: it takes no images. */
+  /** 0 if images are not accepted. */
   readonly imageBytes: number;
-  /** 0: it takes no documents. */
+  /** 0 if documents are not accepted. */
   readonly documentBytes: number;
 }
 
@@ -163,7 +163,7 @@ export function isOpen(turn: Turn | undefined): boolean {
   return turn?.state === 'working' || turn?.state === 'waiting';
 }
 
-/** Tokens, money and time in a line; what is unknown is left out. */
+/** Formats tokens, cost and duration as one line, omitting unknown values. */
 export function costText({ usage, seconds }: Turn): string {
   const tokens = usage.inputTokens + usage.outputTokens;
   const money = usage.cost >= 0.1 ? usage.cost.toFixed(2) : Number(usage.cost.toPrecision(2));

@@ -1,4 +1,4 @@
-/** The form of a job: what runs, with which parameters, when, and what happens when it fails. */
+/** The job form: target, parameters, schedule, notifications, retries and limits. */
 
 import {
   useEffect,
@@ -53,7 +53,7 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
   );
   const { checked, failure } = useChecked(typed);
   const writing = useMemo<Writing>(() => {
-    // nobody is told that a file is missing before one could be named
+    // do not report a missing file before the user has entered one
     const findings = new Map(
       plan['target'] === '' && !refused ? [] : findingsOf(checked?.problems)
     );
@@ -166,7 +166,7 @@ async function addInGroup(hub: Hub, space: string, plan: JsonObject): Promise<vo
   hub.desk.showSpaces();
 }
 
-/** Fields of the parts that can be folded, by their beginnings. */
+/** The field path prefixes of each collapsible section. */
 const FAILING = ['retries'];
 const LIMITS = ['timeout_s', 'catch_up', 'at_once', 'when_busy', 'keep', 'placement', 'kernel'];
 

@@ -1,4 +1,4 @@
-/** Who is told how the runs of a job end, and what a mail carries of the report. */
+/** The job form's notification fields: recipients, events and email attachments. */
 
 import type { JSX } from 'react';
 import { Icon } from '../../../../canvas/icons.js';
@@ -54,7 +54,7 @@ function Row({ index }: { readonly index: number }): JSX.Element {
   const path = `notify.${index}`;
   const chosen = fieldAt(plan, `${path}.attach`);
   const attached: readonly Json[] = Array.isArray(chosen) ? chosen : [];
-  // what is ticked stays in sight, so that it can be taken away
+  // checked attachments stay visible, so that they can be unchecked
   const offersAttachments =
     attached.length > 0 || canAttach(fieldAt(plan, `${path}.to`), fieldAt(plan, `${path}.on`));
   const finding = findings.get(`${path}.attach`);

@@ -1,4 +1,4 @@
-/** Values for the parameters of the notebook or flow; what stays as in the file is not kept. */
+/** The job form's parameter fields. Values that equal the file's defaults are not stored. */
 
 import { useEffect, useState, type JSX } from 'react';
 import { CheckRow, PairsRow, TextRow } from '../../../../canvas/form/rows.js';
@@ -105,7 +105,7 @@ function Row({ parameter }: { readonly parameter: Parameter }): JSX.Element {
   );
 }
 
-/** The parameters of a file; none while it is not there. */
+/** Loads a file's parameters; empty if the file does not exist. */
 export function useParameters(target: string): readonly Parameter[] {
   const { api } = useJobsStore();
   const [parameters, setParameters] = useState<readonly Parameter[]>([]);
@@ -119,7 +119,7 @@ export function useParameters(target: string): readonly Parameter[] {
         take((found as Rest.Responses['getJobForm']).parameters ?? []);
       },
       () => {
-        take([]); // what is wrong with the file stands at its field
+        take([]); // the file's field shows the error
       }
     );
     return () => {

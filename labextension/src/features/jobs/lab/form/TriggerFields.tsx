@@ -1,4 +1,4 @@
-/** When a job runs: each kind of trigger with its fields, said in words, and the next times. */
+/** The job form's trigger fields, with a description of the schedule and the next run times. */
 
 import { useState, type JSX } from 'react';
 import { TextRow } from '../../../../canvas/form/rows.js';
@@ -38,7 +38,7 @@ function newTrigger(kind: string): JsonObject {
 }
 
 export function TriggerFields(props: {
-  /** When it runs, in words; empty while the trigger is wrong. */
+  /** A description of the schedule; empty while the trigger is invalid. */
   readonly when: string;
   /** The next times, in seconds since the epoch. */
   readonly next: readonly number[];
@@ -152,7 +152,7 @@ function Once(): JSX.Element {
   );
 }
 
-/** A moment as the browser's field for it takes it: local time without a zone. */
+/** Formats a time for a `datetime-local` input: local time without a zone. */
 function localText(iso: string): string {
   const moment = new Date(iso);
   if (Number.isNaN(moment.getTime())) return '';

@@ -1,4 +1,4 @@
-/** The job that a form writes, reached by its fields. */
+/** The React context through which the job form's fields read and edit the job. */
 
 import { createContext, useContext } from 'react';
 import { typedText, type Json, type JsonObject } from '../../../../model/entry.js';
@@ -8,11 +8,11 @@ import type { Findings } from '../../../../model/validate.js';
 
 export interface Writing {
   readonly plan: JsonObject;
-  /** What the file declares. */
+  /** The parameters that the file declares. */
   readonly parameters: readonly Parameter[];
-  /** What may be a slip, and is taken all the same. */
+  /** Possible mistakes that do not prevent saving. */
   readonly warnings: readonly string[];
-  /** What the server says of fields, by their path. */
+  /** The server's validation errors, by field path. */
   readonly findings: Findings;
   readonly set: (path: string, value: Json | undefined) => void;
 }
@@ -25,7 +25,7 @@ export function usePlan(): Writing {
   return writing;
 }
 
-/** What a row of a form (`canvas/form/rows`) needs of one field. */
+/** Returns one field's props for a form row (`canvas/form/rows`). */
 export function useField(path: string): {
   readonly value: string;
   readonly finding: string | undefined;

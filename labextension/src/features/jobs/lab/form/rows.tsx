@@ -1,4 +1,4 @@
-/** Rows that write one field of a job. */
+/** Text, number and choice rows that each edit one field of the job form. */
 
 import type { JSX } from 'react';
 import { ChoiceRow, TextRow } from '../../../../canvas/form/rows.js';
@@ -24,7 +24,7 @@ export function Text(props: FieldProps): JSX.Element {
   );
 }
 
-/** @param props.none What an empty field means to the server; absent: it must not be empty. */
+/** §param props.none The value to send for an empty field; if absent, the field is required. */
 export function Amount(props: FieldProps & { readonly none?: null }): JSX.Element {
   const { set } = usePlan();
   return (

@@ -1,4 +1,4 @@
-/** Asks the server, a moment after a job was changed, what it says of it. */
+/** A hook that validates the job form on the server after each change. */
 
 import { useEffect, useState } from 'react';
 import type { JsonObject } from '../../../../model/entry.js';
@@ -6,10 +6,10 @@ import { reasonOf } from '../../../../model/reason.js';
 import type { Checked } from '../../model/check.js';
 import { useJobsStore } from '../store.js';
 
-/** A person who types is not interrupted. */
+/** Debounce delay. */
 const PAUSE_MS = 250;
 
-/** What the server said last, null before; and why it did not answer. */
+/** Returns the latest validation result (null before the first) and any request error. */
 export function useChecked(plan: JsonObject): { checked: Checked | null; failure: string } {
   const { api } = useJobsStore();
   const [checked, setChecked] = useState<Checked | null>(null);

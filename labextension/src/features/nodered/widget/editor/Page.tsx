@@ -1,4 +1,4 @@
-/** The canvas as a page of its own. */
+/** The standalone editor page of `vgd serve`. */
 
 import { useMemo, useSyncExternalStore, type JSX } from 'react';
 import { createRoot } from 'react-dom/client';

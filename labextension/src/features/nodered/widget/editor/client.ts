@@ -30,7 +30,7 @@ export class AdminClient {
     try {
       localStorage.setItem(this.key, token);
     } catch {
-      // the login lasts as long as the page
+      // without storage, the login lasts until the page closes
     }
   }
 

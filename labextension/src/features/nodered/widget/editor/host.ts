@@ -1,4 +1,4 @@
-/** The host of the served editor. Credentials are part of the draft, so their questions stay here. */
+/** The canvas host of the served editor. It answers credential requests locally, from the draft. */
 
 import type { Extras } from '../../../../canvas/extras.js';
 import type { Host } from '../../../../canvas/host.js';

@@ -1,4 +1,4 @@
-/** The editor's connection to `vgd serve`: who is logged in, the live frames, and deploying. */
+/** The editor's connection to `vgd serve`: login, live frames and deployment. */
 
 import { AskError } from '../../../../canvas/asking.js';
 import { afterForms, hasOpenForm } from '../../../../canvas/form/openForms.js';
@@ -54,7 +54,7 @@ export class EditorSession {
   private retry: ReturnType<typeof setTimeout> | undefined;
   /** The revision that the server reported last. */
   private reported = '';
-  /** Whatever changes the draft's base takes turns. */
+  /** Serializes the operations that change the draft's base. */
   private turn = Promise.resolve();
 
   constructor(readonly client: AdminClient) {}
@@ -148,7 +148,7 @@ export class EditorSession {
       });
   }
 
-  /** Shows what someone else has deployed; in the middle of an edit, only offers to. */
+  /** Loads what someone else has deployed, or offers a merge if the user is editing. */
   private async follow(rev: string): Promise<void> {
     const { draft, live } = this;
     if (rev === draft.base.rev) return;

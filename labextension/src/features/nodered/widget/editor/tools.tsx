@@ -1,4 +1,4 @@
-/** What the served editor adds to the canvas: Deploy with its menu, and the user's menu. */
+/** The served editor's toolbar: the Deploy button and menu, and the account menu. */
 
 import { useSyncExternalStore, type JSX } from 'react';
 import { isOffered, type EditorCommand, type Scope } from '../../../../canvas/commands/command.js';
