@@ -1,4 +1,4 @@
-// Exposes sucrase to `vgd_kernel/nodes/function/_javascript/typescript.py`. It preserves lines.
+// Exposes sucrase to `vgd_kernel/nodes/function/_javascript/code.py`. It preserves lines.
 
 // Its source map code looks for a TextDecoder on load, but works without one.
 globalThis['__parts'] ??= { util: {} };

@@ -106,7 +106,7 @@ async def test_no_command_is_an_error() -> None:
 
 
 async def test_too_much_output_ends_the_command(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(exec, "MOST_BYTES", 1000)
+    monkeypatch.setattr(exec, "MAX_BYTES", 1000)
     [result] = payloads(await run("yes"))[2]
     assert result["code"] == "ERR_CHILD_PROCESS_STDIO_MAXBUFFER"
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from tests.nodes.function.test_function_runs import running
-from vgd_kernel.nodes.function._javascript.ahead import Ahead, ahead_of
-from vgd_kernel.nodes.function._javascript.needs import use_of_msg
+from vgd_kernel.nodes.function._javascript.analysis import use_of_msg
+from vgd_kernel.nodes.function._javascript.lookahead import Lookahead, lookahead_for
 from vgd_kernel.nodes.function.function import Function
 
 
 def ahead(source, **config):
-    return ahead_of(Function.parse({"func": source, **config}), source, use_of_msg(source))
+    return lookahead_for(Function.parse({"func": source, **config}), source, use_of_msg(source))
 
 
 @pytest.mark.parametrize(
@@ -43,7 +43,7 @@ def test_code_that_sees_or_keeps_more_waits_for_its_turn(source):
 
 
 def test_a_result_is_dropped_when_its_message_is_another_one_meanwhile():
-    results = Ahead(frozenset({"payload"}), sees_clock=False)
+    results = Lookahead(frozenset({"payload"}), sees_clock=False)
     msgs = [{"payload": number} for number in range(3)]
     results.text_of(msgs)
     results.run(msgs, 5, lambda: b"[[1],[2],[3]]")
@@ -54,7 +54,7 @@ def test_a_result_is_dropped_when_its_message_is_another_one_meanwhile():
 
 
 def test_a_result_is_dropped_when_an_object_in_its_message_has_changed():
-    results = Ahead(frozenset({"payload"}), sees_clock=False)
+    results = Lookahead(frozenset({"payload"}), sees_clock=False)
     msgs = [{"payload": {"n": [number]}} for number in range(2)]
     results.text_of(msgs)
     results.run(msgs, 0, lambda: b"[[1],[2]]")
@@ -64,7 +64,7 @@ def test_a_result_is_dropped_when_an_object_in_its_message_has_changed():
 
 
 def test_an_object_at_two_places_is_not_read_early():
-    results, held = Ahead(frozenset({"payload"}), sees_clock=False), [1]
+    results, held = Lookahead(frozenset({"payload"}), sees_clock=False), [1]
     assert results.text_of([{"payload": [1], "held": []}]) == b'[{"payload":[1]}]'
     assert results.text_of([{"payload": held, "held": held}]) is None
     assert results.text_of([{"payload": held}, {"payload": held}]) is None

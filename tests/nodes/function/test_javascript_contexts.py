@@ -16,9 +16,9 @@ from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.state.change_tracker import ChangeTracker
 from vgd_kernel.model import UNDEFINED, FlowDocument, installed
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.nodes.function._javascript.border import Border
-from vgd_kernel.nodes.function._javascript.companion import _SHARED
+from vgd_kernel.nodes.function._javascript.bridge import Bridge
 from vgd_kernel.nodes.function._javascript.replicas import Replicas
+from vgd_kernel.nodes.function._javascript.sidecar import _SHARED
 from vgd_kernel.services.contexts.encoding import decode, encode
 from vgd_kernel.services.contexts.local_files import LocalFiles
 from vgd_kernel.services.javascript import MiniRacerFactory
@@ -214,14 +214,14 @@ async def test_every_reader_sees_every_change_of_every_writer(seed: int, tmp_pat
 @pytest.fixture
 def crossed(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     """The sizes of what crosses; values are not fetched on a timer."""
-    sizes, pack, unpack = [], Border.pack_value, Border.unpack
+    sizes, pack, unpack = [], Bridge.pack_value, Bridge.unpack
 
     def counted(text: bytes) -> bytes:
         sizes.append(len(text))
         return text
 
-    monkeypatch.setattr(Border, "pack_value", lambda self, value: counted(pack(self, value)))
-    monkeypatch.setattr(Border, "unpack", lambda self, text: unpack(self, counted(text)))
+    monkeypatch.setattr(Bridge, "pack_value", lambda self, value: counted(pack(self, value)))
+    monkeypatch.setattr(Bridge, "unpack", lambda self, text: unpack(self, counted(text)))
     monkeypatch.setattr(Replicas, "fetch_later", lambda self: None)
     return sizes
 

@@ -15,7 +15,7 @@ from vgd_kernel.engine import RunOptions
 from vgd_kernel.model.net.http import HttpRequest
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.nodes.function._javascript import isolate, simple
-from vgd_kernel.nodes.function._javascript.needs import use_of_msg
+from vgd_kernel.nodes.function._javascript.analysis import use_of_msg
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.testing import run_node

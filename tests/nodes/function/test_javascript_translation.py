@@ -133,7 +133,7 @@ MESSAGES = st.fixed_dictionaries(
 def test_a_translation_does_what_v8_does(body: str, msgs: list[dict[str, Any]]) -> None:
     msgs = [copy.deepcopy(msg) | {"_msgid": str(number)} for number, msg in enumerate(msgs)]
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(simple, "AWAY", 0)  # the translation takes over again at once
+        patch.setattr(simple, "FALLBACK_MESSAGES", 0)  # the translation takes over again at once
         found = told(outcome(body, msgs))
         patch.setattr(simple, "translated", lambda *given: None)
         assert found == told(outcome(body, msgs))

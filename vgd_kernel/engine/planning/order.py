@@ -11,7 +11,7 @@ share, because it needs no knowledge of the nodes. Three shortcuts preserve it:
   one message before it takes the next. It can skip that where `OrderAnalysis.free` proves that
   other nodes do the same things in the same order.
 * JavaScript that reads only its message and the clock may run early
-  (`nodes/function/_javascript/ahead`). Its result waits for its turn, and is discarded if those
+  (`nodes/function/_javascript/lookahead`). Its result waits for its turn, and is discarded if those
   values or the time have changed by then.
 
 `OrderAnalysis.free` works from the wires alone. A node is *plain* if its output depends only on the

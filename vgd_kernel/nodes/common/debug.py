@@ -30,7 +30,7 @@ from vgd_kernel.model.values.typed_inputs import compile_input
 TOGGLE = "__debug_active__"
 """Key of a message that switches a debug node on (true) or off (false) and is not shown."""
 
-LENGTH = 32
+MAX_STATUS_LENGTH = 32
 """Maximum length of a status text, the same as in Node-RED."""
 
 _EMPTY = {"fill": "", "shape": "", "text": ""}
@@ -162,7 +162,7 @@ class Debug(Node):
         except ExpressionError:
             ctx.error(wrong)
             return None
-        whole, own, show_debug = self.whole, ctx.id, ctx.debug
+        whole, node_id, show_debug = self.whole, ctx.id, ctx.debug
         panel = self.tosidebar in (True, 1)  # Node-RED does not accept "true" here
         in_panel = panel and self.active
         log = to_text(self.console) == "true"
@@ -179,7 +179,7 @@ class Debug(Node):
             if TOGGLE in msg:
                 in_panel = panel and bool(msg[TOGGLE])
                 return
-            if "status" in msg and is_about(msg["status"], own):
+            if "status" in msg and is_about(msg["status"], node_id):
                 done(msg)
                 return
             if show_status is not None:
@@ -319,7 +319,11 @@ def _status_of(msg: Message, value: Any, *, auto: bool) -> tuple[Any, Any, str]:
         kind = to_text(text)
         raise ThrownError(f"Cannot read properties of {kind} (reading 'length')", kind="TypeError")
     shown = to_text(text)
-    return fill, shape, shown if len(shown) <= LENGTH else shown[:LENGTH] + "..."
+    return (
+        fill,
+        shape,
+        shown if len(shown) <= MAX_STATUS_LENGTH else shown[:MAX_STATUS_LENGTH] + "...",
+    )
 
 
 def _object(value: Any, name: str) -> Any:

@@ -51,7 +51,7 @@ from vgd_kernel.model.values.typed_inputs import (
 )
 
 TOO_LONG = "Interval too large"
-LONGEST_REPEAT_S = 2_147_483
+MAX_REPEAT_S = 2_147_483
 """Node-RED's longest interval: the largest timeout that JavaScript has."""
 
 Fill = Callable[[Message], None]
@@ -80,8 +80,8 @@ class InjectProperty(Item):
     @classmethod
     def _null(cls, data: Any) -> Any:
         """Convert null to the string "null", as Node-RED does."""
-        wrong = isinstance(data, dict) and data.get("v", "") is None
-        return {**data, "v": "null"} if wrong else data
+        is_null = isinstance(data, dict) and data.get("v", "") is None
+        return {**data, "v": "null"} if is_null else data
 
     @checked
     def _check(self) -> InjectProperty:
@@ -181,8 +181,8 @@ class Inject(Node):
 
     @checked
     def _check(self) -> Inject:
-        if not has_environment(self.repeat) and number(self.repeat) > LONGEST_REPEAT_S:
-            raise ValueError(f"repeat: {TOO_LONG}; expected at most {LONGEST_REPEAT_S} seconds")
+        if not has_environment(self.repeat) and number(self.repeat) > MAX_REPEAT_S:
+            raise ValueError(f"repeat: {TOO_LONG}; expected at most {MAX_REPEAT_S} seconds")
         if self.crontab and not has_environment(self.crontab):
             try:
                 next_time(self.crontab)
@@ -200,12 +200,12 @@ class Inject(Node):
         (constants, fills), send = compile_properties(ctx, properties_of(self)), ctx.send
 
         def receive(msg: Message) -> None:
-            own, given = msg.pop("__user_inject_props__", None), msg.pop(GIVEN_KEY, None)
-            is_own = isinstance(own, list)
-            msg.update({} if is_own else constants)
-            fill_message(own_fills(ctx, own) if is_own else fills, msg)
-            if isinstance(given, dict):
-                msg.update(given)  # values sent with the button press
+            props, overrides = msg.pop("__user_inject_props__", None), msg.pop(GIVEN_KEY, None)
+            has_props = isinstance(props, list)
+            msg.update({} if has_props else constants)
+            fill_message(message_fills(ctx, props) if has_props else fills, msg)
+            if isinstance(overrides, dict):
+                msg.update(overrides)  # values sent with the button press
             send(msg)
 
         self._schedule(ctx, sender(ctx, constants, fills))
@@ -214,7 +214,7 @@ class Inject(Node):
     def _schedule(self, ctx: Context, tick: Callable[[], None]) -> None:
         def repeat() -> None:
             interval = number(self.repeat)
-            if interval > LONGEST_REPEAT_S:
+            if interval > MAX_REPEAT_S:
                 ctx.error(TOO_LONG)
             elif interval > 0:
                 ctx.every(interval, tick)
@@ -243,15 +243,15 @@ def check_payload(config: Inject) -> Inject:
 
 def properties_of(config: Inject) -> list[tuple[str, Any, str]]:
     """Return path, value and type of the value of each property of an inject node."""
-    found = []
+    properties = []
     for prop in config.props:
         value, kind = prop.v, prop.vt
         if prop.p == "payload" and value is None:
             value, kind = config.payload, config.payloadType
         elif prop.p == "topic" and value is None and prop.vt == "str":
             value = config.topic
-        found.append((prop.p, "" if value is None else value, kind or "str"))
-    return found
+        properties.append((prop.p, "" if value is None else value, kind or "str"))
+    return properties
 
 
 def is_plain(config: Inject) -> bool:
@@ -273,7 +273,7 @@ def compile_properties(
             constants[path] = constant_input(value, kind)
             continue
         if kind == "jsonata":
-            _tell_wrong(ctx, str(value))
+            _report_invalid(ctx, str(value))
         fill = compile_fill(ctx, path, value, kind) if path else None
         if fill is not None:
             fills.append(fill)
@@ -304,7 +304,7 @@ def sender(ctx: Context, constants: Message, fills: tuple[Fill, ...]) -> Callabl
     return tick
 
 
-def _tell_wrong(ctx: Context, expression: str) -> None:
+def _report_invalid(ctx: Context, expression: str) -> None:
     try:
         compile_jsonata(expression)
     except ExpressionError as error:
@@ -388,7 +388,7 @@ def fill_message(fills: Iterable[Fill], msg: Message) -> None:
         raise ExpressionError("; ".join(errors))
 
 
-def own_fills(ctx: Context, properties: list[Any]) -> list[Fill]:
+def message_fills(ctx: Context, properties: list[Any]) -> list[Fill]:
     """Compile the properties in a message's ``__user_inject_props__``."""
     fills = [
         compile_fill(ctx, str(prop["p"]), prop.get("v", ""), str(prop.get("vt") or "str"))

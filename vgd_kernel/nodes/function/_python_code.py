@@ -26,8 +26,8 @@ from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.runtime.context_stores import REPLICATED, AllCommitted, is_large_in_engine
 from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of
 from vgd_kernel.model.security.confinement import NodeCode, Policy, Sandboxes
+from vgd_kernel.model.values.paths import child_path
 from vgd_kernel.nodes.function._python_display import display_of
-from vgd_kernel.nodes.function._python_lookups import Entries, mark_lookups
 
 Function = Callable[[Message], Any]
 
@@ -38,11 +38,11 @@ HANDLE = "handle"
 BODY = "<body>"
 """Name of the function that wraps body-style code. User code cannot refer to it."""
 
-MOST_SOURCES = 4096
+MAX_SOURCES = 4096
 """Size of the compile cache, which saves recompiling on each deployment."""
 
 
-@lru_cache(MOST_SOURCES)
+@lru_cache(MAX_SOURCES)
 def compile_code(source: str, *, marks_lookups: bool = False) -> CodeType:
     """Return code whose module defines ``handle(msg)``, or `BODY` when the source is a body.
 
@@ -87,11 +87,11 @@ def is_body(source: str) -> bool:
     return "def handle" not in source
 
 
-class _Waits(ast.NodeVisitor):
+class _AwaitFinder(ast.NodeVisitor):
     """Detects ``await`` in code, ignoring nested functions."""
 
     def __init__(self) -> None:
-        self.found = False
+        self.has_await = False
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> None:
         """Skip nested functions."""
@@ -103,23 +103,23 @@ class _Waits(ast.NodeVisitor):
         """Skip lambdas."""
 
     def _wait(self, node: ast.AST) -> None:
-        self.found = True
+        self.has_await = True
 
     visit_Await = visit_AsyncFor = visit_AsyncWith = _wait  # noqa: N815 - likewise
 
 
 def _function(body: list[ast.stmt]) -> ast.stmt:
-    waits = _Waits()
+    waits = _AwaitFinder()
     for statement in body:
         waits.visit(statement)
     arguments = ast.arguments(
         posonlyargs=[], args=[ast.arg("msg")], kwonlyargs=[], kw_defaults=[], defaults=[]
     )
-    kind: Any = ast.AsyncFunctionDef if waits.found else ast.FunctionDef
-    made: ast.stmt = kind(
+    kind: Any = ast.AsyncFunctionDef if waits.has_await else ast.FunctionDef
+    function: ast.stmt = kind(
         name=BODY, args=arguments, body=body or [ast.Pass()], decorator_list=[], type_params=[]
     )
-    return made
+    return function
 
 
 class PythonStore:
@@ -136,8 +136,8 @@ class PythonStore:
         """Return a value, or the default if it is missing. A list of paths returns a list."""
         if not isinstance(path, str):
             return [self.get(one, default, store) for one in path]
-        found = self._store.get(path, store)
-        return default if found is UNDEFINED else found
+        value = self._store.get(path, store)
+        return default if value is UNDEFINED else value
 
     def entries(self, key: str, default: Any = None, store: str = DEFAULT_STORE) -> Any:
         """Like `get`, for code that only looks up entries of the result."""
@@ -167,10 +167,10 @@ class PythonStore:
         return self._store.keys(store)
 
     def __getitem__(self, path: str) -> Any:
-        found = self._store.get(path)
-        if found is UNDEFINED:
+        value = self._store.get(path)
+        if value is UNDEFINED:
             raise KeyError(path)
-        return found
+        return value
 
     def __setitem__(self, path: str, value: Any) -> None:
         self.set(path, value)
@@ -222,9 +222,9 @@ class PythonNode:
 
     def status(self, status: Mapping[str, Any] | str | None = None) -> None:
         """Set the status from a ``{"fill", "shape", "text"}`` dict or a string, or clear it."""
-        found: dict[str, Any] = {"text": status} if isinstance(status, str) else dict(status or {})
-        text = found.get("text", "")
-        self._ctx.status(found.get("fill", ""), found.get("shape", ""), str(text))
+        fields: dict[str, Any] = {"text": status} if isinstance(status, str) else dict(status or {})
+        text = fields.get("text", "")
+        self._ctx.status(fields.get("fill", ""), fields.get("shape", ""), str(text))
 
     def done(self, msg: Message) -> None:
         """Mark a message as handled, which triggers complete nodes."""
@@ -249,8 +249,8 @@ class PythonEnvironment:
 
     def get(self, name: str, default: Any = None) -> Any:
         """Return a variable's value, or the default if it is not defined."""
-        found = self._ctx.env(name)
-        return default if found is UNDEFINED else found
+        value = self._ctx.env(name)
+        return default if value is UNDEFINED else value
 
     __call__ = get
 
@@ -385,3 +385,88 @@ def start_confined(
     compile_code(source)
     sandboxes = ctx.service(Sandboxes)  # type: ignore[type-abstract]  # asked for by protocol
     return sandboxes.handler(ctx, policy, NodeCode(source, on_start, on_stop))
+
+
+# Optimization: Python code that only looks up entries of a context value fetches just those.
+#
+# Otherwise a large value that JavaScript keeps changing would be copied for each message.
+
+_SCOPES = ("flow", "global_")
+_DEFERRING = (
+    ast.AsyncFunctionDef, ast.ClassDef, ast.GeneratorExp, ast.Global, ast.Lambda, ast.Yield,
+    ast.YieldFrom,
+)  # fmt: skip
+_REFLECTING = frozenset({"eval", "exec", "globals", "locals", "vars"})
+
+
+class Entries:
+    """Stands in for a dictionary or list in code that `mark_lookups` has checked."""
+
+    def __init__(self, get: Callable[[str], Any], path: str) -> None:
+        self._get, self._path = get, path
+        self._length = get(f"{path}.length")
+
+    def _around(self, key: Any) -> Any:
+        """Return a container that has the same entry for a key as the whole value."""
+        if self._length is not UNDEFINED or (path := child_path(self._path, key)) is None:
+            return self._get(self._path)
+        return {} if (entry := self._get(path)) is UNDEFINED else {key: entry}
+
+    def __getitem__(self, key: Any) -> Any:
+        length = self._length
+        is_index = type(key) is type(length) is int and -length <= key < length
+        item = self._get(f"{self._path}[{key % length}]") if is_index else UNDEFINED
+        return self._around(key)[key] if item is UNDEFINED else item
+
+    def __contains__(self, key: Any) -> bool:
+        return key in self._around(key)
+
+    def get(self, key: Any, default: Any = None, /) -> Any:
+        return self._around(key).get(key, default)
+
+
+def mark_lookups(module: ast.Module) -> None:
+    """Turn ``flow.get("key")`` into ``flow.entries("key")`` where no code can tell them apart."""
+    functions = [node for node in ast.walk(module) if isinstance(node, ast.FunctionDef)]
+    if len(functions) != 1:
+        return
+    parents = {child: node for node in ast.walk(module) for child in ast.iter_child_nodes(node)}
+    if any(isinstance(node, _DEFERRING) or getattr(node, "attr", "") == "send" for node in parents):
+        return  # other nodes could replace the value while the code has it
+    names = [node for node in parents if isinstance(node, ast.Name)]
+    reads, written = [], []
+    for name in (name for name in names if name.id in _SCOPES or name.id in _REFLECTING):
+        match parents.get(parents[name]):
+            case ast.Call(ast.Attribute(scope, verb) as method, [ast.Constant(str(key)), *_]) if (
+                scope is name
+            ):
+                if verb == "get":
+                    reads.append((method, key))
+                else:
+                    written.append(key)
+            case _:
+                return
+    inside = set(ast.walk(functions[0]))
+    for method, key in reads:
+        value = parents[method]
+        match parents[value]:
+            case ast.BoolOp(ast.Or(), [_, ast.Dict([]) | ast.List([])]) as fallback:
+                value = fallback
+        uses = [value]
+        match parents[value]:
+            case ast.Assign([ast.Name() as variable]):
+                uses = [name for name in names if name.id == variable.id and name is not variable]
+        is_stable = key.isidentifier() and not any(key in each for each in written)
+        if is_stable and method in inside and all(_is_lookup(use, parents) for use in uses):
+            method.attr = "entries"
+
+
+def _is_lookup(use: ast.AST, parents: dict[ast.AST, ast.AST]) -> bool:
+    match parent := parents[use]:
+        case ast.Subscript(value, _, ast.Load()) | ast.Compare(
+            _, [ast.In() | ast.NotIn()], [value]
+        ):
+            return value is use
+        case ast.Attribute(_, "get"):
+            return getattr(parents[parent], "func", None) is parent
+    return False

@@ -254,9 +254,9 @@ class Change(Node):
 
         def receive(msg: Message) -> None:
             for step in compiled:
-                goes_on = step(msg)
-                if not goes_on:
-                    if done is not None and goes_on is not None:
+                proceeds = step(msg)
+                if not proceeds:
+                    if done is not None and proceeds is not None:
                         done(msg)
                     return
             send(msg)
@@ -511,10 +511,10 @@ def _change_step(rule: ChangeRule, ctx: Context) -> Step:
             current = get(msg)
         except ThrownError:
             return True
-        found = replace(current, value, kind == "bool" and in_message)
-        if found is NO_MATCH:
+        replaced = replace(current, value, kind == "bool" and in_message)
+        if replaced is NO_MATCH:
             return in_message or None  # Node-RED drops it if a context value differs
-        return put(msg, found)
+        return put(msg, replaced)
 
     return step
 
@@ -545,15 +545,15 @@ def compile_search(source: Any, kind: str, ctx: Context) -> Callable[[Message], 
 
     def search(msg: Message) -> Replace:
         searched = get(msg)
-        found = _type_of(searched)
-        if not found:
-            wrong = f"Invalid 'from' property: unsupported type: {type_name(searched)}"
-            ctx.error(ThrownError(wrong), msg)
+        value_type = _type_of(searched)
+        if not value_type:
+            problem = f"Invalid 'from' property: unsupported type: {type_name(searched)}"
+            ctx.error(ThrownError(problem), msg)
             return _search(None, "", None, 0)  # Node-RED continues without a search term
-        pattern = _literal(searched) if found == "str" else searched
-        number = to_number(searched) if found == "num" else 0
+        pattern = _literal(searched) if value_type == "str" else searched
+        number = to_number(searched) if value_type == "num" else 0
         is_pattern = isinstance(pattern, re.Pattern)
-        return _search(searched, found, pattern if is_pattern else None, number)
+        return _search(searched, value_type, pattern if is_pattern else None, number)
 
     return search
 

@@ -230,8 +230,8 @@ class Delay(Node):
         """Return ``msg.rate`` in seconds, or None if it is missing or not allowed."""
         if not self.allowrate or "rate" not in msg:
             return None
-        asked = parse_float(msg["rate"])
-        return None if math.isnan(asked) else max(asked / 1000, 0.001)
+        requested = parse_float(msg["rate"])
+        return None if math.isnan(requested) else max(requested / 1000, 0.001)
 
 
 class Pause:
@@ -254,15 +254,15 @@ class Pause:
         self._variable = variable
         self._waiting: dict[int, tuple[Message, Timer, float]] = {}
         self._next = 0
-        kept = ctx.keep(Backlog(lambda: self._waiting.values(), self._to_piece))
+        saved = ctx.keep(Backlog(lambda: self._waiting.values(), self._to_record))
         now = ctx.time()  # read once, or a pause in this loop lets later messages overtake
-        for piece in kept:
-            self._hold(piece["msg"], piece["due"] - now)
-        if kept and shows:
+        for record in saved:
+            self._hold(record["msg"], record["due"] - now)
+        if saved and shows:
             self._show()
 
     @staticmethod
-    def _to_piece(item: tuple[Message, Timer, float]) -> dict[str, Any]:
+    def _to_record(item: tuple[Message, Timer, float]) -> dict[str, Any]:
         return {"msg": item[0], "due": item[2]}
 
     def _hold(self, msg: Message, wait_s: float) -> None:
@@ -329,12 +329,12 @@ class QueueRate:
         self._limits = limits_of(ctx.service)
         self._rate_s = config.interval_s()
         self._depth = DepthReport(ctx, lambda: len(self._queue))
-        for piece in ctx.keep(Backlog(lambda: self._queue, self._to_piece, self._head)):
+        for record in ctx.keep(Backlog(lambda: self._queue, self._to_record, self._head)):
             if not self._interval.running:
-                self._rate_s = piece["rate"]
-                self._interval.start(self._rate_s, piece["due"] - ctx.time())
-            if "held" in piece:
-                self._queue.append((piece["held"], piece["came"]))
+                self._rate_s = record["rate"]
+                self._interval.start(self._rate_s, record["due"] - ctx.time())
+            if "held" in record:
+                self._queue.append((record["held"], record["came"]))
         if self._queue:
             self._interval.set_busy(True)
             self._depth.later()
@@ -345,7 +345,7 @@ class QueueRate:
     def _head(self) -> list[dict[str, Any]]:
         return [self._pace()] if self._interval.running else []
 
-    def _to_piece(self, item: tuple[Message, Message]) -> dict[str, Any]:
+    def _to_record(self, item: tuple[Message, Message]) -> dict[str, Any]:
         return {**self._pace(), "held": item[0], "came": item[1]}
 
     def receive(self, msg: Message) -> None:
@@ -361,11 +361,11 @@ class QueueRate:
         self._interval.set_busy(bool(self._queue))
 
     def _take(self, held: Message, msg: Message) -> None:
-        asked = self._config.rate_of(held)
+        requested = self._config.rate_of(held)
         if self._interval.running:
-            if asked is not None and asked != self._rate_s:
-                self._rate_s = asked
-                self._interval.start(asked)
+            if requested is not None and requested != self._rate_s:
+                self._rate_s = requested
+                self._interval.start(requested)
             if not self._limits.has_room(len(self._queue) + 1):
                 self._queue.clear()
                 self._ctx.error("too many pending messages in delay node", held)
@@ -374,7 +374,7 @@ class QueueRate:
             else:
                 self._queue.append((held, msg))
         else:
-            self._rate_s = self._rate_s if asked is None else asked
+            self._rate_s = self._rate_s if requested is None else requested
             if "reset" not in msg:
                 self._ctx.send(held)
             elif "flush" in msg:
@@ -401,10 +401,10 @@ class QueueRate:
         if count == 0:
             self._interval.stop()
         for _ in range(count):
-            held, came = self._queue.popleft()
+            held, original = self._queue.popleft()
             held.pop("flush", None)
             held.pop("reset", None)
-            self._send(held, came)
+            self._send(held, original)
         if count:
             self._interval.start(self._rate_s)
         self._depth.now()
@@ -429,8 +429,8 @@ class DropRate:
         self._last: float | None = None
         self._last_time = 0.0
         self._dropped = second_output(ctx, config.outputs)
-        for piece in ctx.keep(self._held):
-            self._rate_s, self._last_time = piece["rate"], piece["last"]
+        for record in ctx.keep(self._held):
+            self._rate_s, self._last_time = record["rate"], record["last"]
             self._last = ctx.now() - max(0.0, ctx.time() - self._last_time)
 
     def _held(self) -> list[dict[str, Any]]:
@@ -448,9 +448,9 @@ class DropRate:
             ctx.status("blue", "ring", "0")
             ctx.done(msg)
             return
-        asked = self._config.rate_of(msg)
-        if asked is not None:
-            self._rate_s = asked
+        requested = self._config.rate_of(msg)
+        if requested is not None:
+            self._rate_s = requested
         now = ctx.now()
         if self._last is None or now - self._last > self._rate_s:
             self._last, self._last_time = now, ctx.time()
@@ -463,10 +463,10 @@ class DropRate:
 class Burst:
     """A sliding-window rate limiter: each message occupies a slot for one window."""
 
-    def __init__(self, ctx: Context, most: float, window_s: float, rest: Send | None) -> None:
+    def __init__(self, ctx: Context, limit: float, window_s: float, rest: Send | None) -> None:
         """Allow ``limit`` messages per window, and send the excess to ``rest``."""
         self._ctx = ctx
-        self._most = most
+        self._limit = limit
         self._window_s = window_s
         self._rest = rest
         self._timers: dict[Timer, float] = {}
@@ -481,7 +481,7 @@ class Burst:
                 timer.cancel()
             self._timers.clear()
             self._ctx.status("green", "ring", details=_NO_TEXT)
-        elif len(self._timers) < self._most:
+        elif len(self._timers) < self._limit:
             self._ctx.send(msg)
             self._occupy(self._window_s)
         else:
@@ -492,7 +492,7 @@ class Burst:
 
     def _occupy(self, wait_s: float) -> None:
         def free() -> None:
-            if len(self._timers) >= self._most:
+            if len(self._timers) >= self._limit:
                 self._ctx.status("green", "ring", details=_NO_TEXT)
             self._timers.pop(timer, None)
 
@@ -520,13 +520,13 @@ class TopicQueue:
         self._depth = DepthReport(ctx, lambda: len(self._queue))
         self._resume(ctx.keep(self._held))
 
-    def _resume(self, kept: list[dict[str, Any]]) -> None:
+    def _resume(self, saved: list[dict[str, Any]]) -> None:
         """Restore the saved messages and timer, or start a new timer."""
-        for piece in kept:
-            self._queue[_key(piece["msg"]["topic"])] = piece["msg"]
-        if kept:
-            self._ends = kept[0]["ends"]
-            self._interval.start(kept[0]["rate"], kept[0]["due"] - self._ctx.time())
+        for record in saved:
+            self._queue[_key(record["msg"]["topic"])] = record["msg"]
+        if saved:
+            self._ends = saved[0]["ends"]
+            self._interval.start(saved[0]["rate"], saved[0]["due"] - self._ctx.time())
             self._interval.set_busy(True)
             self._depth.later()
         else:
@@ -539,10 +539,10 @@ class TopicQueue:
 
     def receive(self, msg: Message) -> None:
         """Take a message, or a command to flush or reset."""
-        asked = self._config.rate_of(msg)
-        if asked is not None and asked != self._rate_s:
-            self._rate_s, self._ends = asked, True
-            self._interval.start(asked)
+        requested = self._config.rate_of(msg)
+        if requested is not None and requested != self._rate_s:
+            self._rate_s, self._ends = requested, True
+            self._interval.start(requested)
         topic = _key(msg.setdefault("topic", "_none_"))
         before = self._queue.get(topic)
         self._queue[topic] = msg
@@ -583,8 +583,8 @@ class TopicQueue:
         is_count = type(flush) in (int, float) and math.isfinite(flush)
         for _ in range(math.floor(flush) if is_count else flush_count(msg, len(self._queue))):
             if not self._queue:  # Node-RED reads past the end of the queue
-                said = "Cannot read properties of undefined (reading 'msg')"
-                raise ThrownError(said, kind="TypeError")
+                text = "Cannot read properties of undefined (reading 'msg')"
+                raise ThrownError(text, kind="TypeError")
             held = self._take()
             held.pop("flush", None)
             held.pop("reset", None)

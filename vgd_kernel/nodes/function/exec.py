@@ -36,7 +36,7 @@ from vgd_kernel.system.process import PIPE, Process, signal_name, signal_program
 
 _ARGUMENT = re.compile(r'(?:[^\s"]+|"[^"]*")+')
 
-MOST_BYTES = 10_000_000
+MAX_BYTES = 10_000_000
 """Maximum output before the command is killed; Node-RED's default."""
 
 CHUNK_BYTES = 64 * 1024
@@ -171,7 +171,7 @@ class Commands:
         self._ctx.status("blue", "dot", f"pid:{process.pid}")
         too_much: TooMuchOutputError | None = None
         output, errors = b"", b""
-        async with self._processes.kept(process) as end:
+        async with self._processes.track(process) as end:
             timer = self._ctx.after(self._timeout_s, end) if self._timeout_s > 0 else None
             try:
                 output, errors = await gather(process)
@@ -183,7 +183,7 @@ class Commands:
                     timer.cancel()
         self._ctx.status()
         msg.pop("payload", None)
-        said = clone(msg) | {"payload": text_or_bytes(errors)} if errors else None
+        stderr_msg = clone(msg) | {"payload": text_or_bytes(errors)} if errors else None
         result = self._result(process, line, errors, too_much)
         msg["payload"] = text_or_bytes(output)
         ended = None
@@ -192,9 +192,9 @@ class Commands:
         else:
             ended = clone(msg) | {"payload": result}
             msg["rc"] = result
-            if said is not None:
-                said["rc"] = result
-        self._ctx.emit([msg, said, ended])
+            if stderr_msg is not None:
+                stderr_msg["rc"] = result
+        self._ctx.emit([msg, stderr_msg, ended])
 
     def _result(
         self, process: Process, line: str, errors: bytes, too_much: TooMuchOutputError | None
@@ -223,12 +223,12 @@ class Commands:
             process = await start_program(arguments, self._directory(line))
         except OSError as error:
             self._ctx.status("blue", "dot", "pid:undefined")
-            self._tell_end(msg, -(error.errno or 0), None)
+            self._send_exit(msg, -(error.errno or 0), None)
             return
         self._ctx.status("blue", "dot", f"pid:{process.pid}")
         assert process.stdout is not None, "it was asked for"
         assert process.stderr is not None, "it was asked for"
-        async with self._processes.kept(process) as end:
+        async with self._processes.track(process) as end:
             timer = self._ctx.after(self._timeout_s, end) if self._timeout_s > 0 else None
             try:
                 async with asyncio.TaskGroup() as group:
@@ -239,14 +239,14 @@ class Commands:
                 if timer is not None:
                     timer.cancel()
         name = signal_name(process.returncode)
-        self._tell_end(msg, None if name else process.returncode, name)
+        self._send_exit(msg, None if name else process.returncode, name)
 
     async def _pass_on(self, msg: Message, stream: asyncio.StreamReader, port: int) -> None:
         async for data in chunks(stream):
             self._ctx.outputs[port](clone(msg) | {"payload": text_or_bytes(data)})
             await self._ctx.room()  # backpressure: a full pipe blocks the command
 
-    def _tell_end(self, msg: Message, code: int | None, name: str | None) -> None:
+    def _send_exit(self, msg: Message, code: int | None, name: str | None) -> None:
         if code is None:
             self._ctx.status("red", "dot", "killed")
         elif code < 0:
@@ -255,8 +255,8 @@ class Commands:
             if code == 0:
                 self._ctx.status()
             self._ctx.status("yellow", "dot", f"rc:{code}")
-        told = {"code": code, **({"signal": name} if name else {})}
-        msg["payload"] = code if self._plain_code else told
+        status = {"code": code, **({"signal": name} if name else {})}
+        msg["payload"] = code if self._plain_code else status
         self._ctx.outputs[2](clone(msg))
 
 
@@ -265,7 +265,7 @@ def _unquoted(argument: str) -> str:
     return argument[1:-1] if quoted else argument
 
 
-def _let_commands_hear_interrupts() -> None:
+def _unignore_sigint() -> None:
     """Replace SIG_IGN for SIGINT with a no-op handler, so that commands do not inherit it.
 
     Shells start background jobs with SIGINT ignored. This works only in the main thread.
@@ -292,14 +292,14 @@ async def start_program(arguments: list[str], directory: Path | None = None) -> 
 
 
 async def _start(command: str | list[str], **options: Any) -> Process:
-    _let_commands_hear_interrupts()
+    _unignore_sigint()
     return await start(
         command, stdin=PIPE, stdout=PIPE, stderr=PIPE, start_new_session=False, **options
     )
 
 
 class TooMuchOutputError(ExpressionError):
-    """A command wrote more than `MOST_BYTES`; the argument names the output."""
+    """A command wrote more than `MAX_BYTES`; the argument names the output."""
 
 
 async def gather(process: Process) -> tuple[bytes, bytes]:
@@ -313,7 +313,7 @@ async def gather(process: Process) -> tuple[bytes, bytes]:
     async def read(name: str, stream: asyncio.StreamReader) -> None:
         async for data in chunks(stream):
             gathered[name] += data
-            if len(gathered[name]) > MOST_BYTES:
+            if len(gathered[name]) > MAX_BYTES:
                 raise TooMuchOutputError(f"{name} maxBuffer length exceeded")
 
     assert process.stdout is not None, "it was asked for"
@@ -346,7 +346,7 @@ class Processes:
         self._running: dict[int, Process] = {}
 
     @contextlib.asynccontextmanager
-    async def kept(self, process: Process) -> AsyncIterator[Callable[[], None]]:
+    async def track(self, process: Process) -> AsyncIterator[Callable[[], None]]:
         """Track a process for the duration of the block, and yield a function that terminates it.
 
         If the block exits early, on a stop or an error, the process is stopped.
@@ -368,15 +368,15 @@ class Processes:
         Raises:
             ExpressionError: There is no such signal.
         """
-        wanted = name.upper() if isinstance(name, str) and name.upper()[:3] == "SIG" else "SIGTERM"
+        signame = name.upper() if isinstance(name, str) and name.upper()[:3] == "SIG" else "SIGTERM"
         if pid is None:
-            found = next(iter(self._running.values())) if len(self._running) == 1 else None
+            process = next(iter(self._running.values())) if len(self._running) == 1 else None
         else:
-            found = self._running.get(pid)
-        if found is None:
+            process = self._running.get(pid)
+        if process is None:
             return False
         try:
-            signal_program(found.popen, wanted)
+            signal_program(process.popen, signame)
         except KeyError:
-            raise ExpressionError(f"Unknown signal: {wanted}") from None
+            raise ExpressionError(f"Unknown signal: {signame}") from None
         return True

@@ -17,20 +17,21 @@ from vgd_kernel.model.python.code_analysis import python_paths
 from vgd_kernel.model.python.environment import installation_of
 from vgd_kernel.model.runtime.folders import Input
 from vgd_kernel.model.security.confinement import policy_of, sandbox_field
-from vgd_kernel.nodes.function._javascript.ahead import sees_only_message
-from vgd_kernel.nodes.function._javascript.border import border_of
+from vgd_kernel.nodes.function._javascript.analysis import Needs, without_comments
+from vgd_kernel.nodes.function._javascript.bridge import bridge_of
 from vgd_kernel.nodes.function._javascript.code import (
     check_modules,
     modules_to_load,
     runs_in_nodejs,
+    script_problems,
     unloadable,
+    without_types,
 )
-from vgd_kernel.nodes.function._javascript.companion import CompanionFunction, twin_of
 from vgd_kernel.nodes.function._javascript.confined import ConfinedFunction
 from vgd_kernel.nodes.function._javascript.isolate import FileFunction, JavaScriptFunction
-from vgd_kernel.nodes.function._javascript.needs import Needs, without_comments
+from vgd_kernel.nodes.function._javascript.lookahead import sees_only_message
+from vgd_kernel.nodes.function._javascript.sidecar import SidecarFunction, twin_of
 from vgd_kernel.nodes.function._javascript.simple import SimpleFunction, only_reads, simple
-from vgd_kernel.nodes.function._javascript.typescript import script_findings, without_types
 from vgd_kernel.nodes.function._python_code import (
     compile_code,
     is_body,
@@ -118,8 +119,8 @@ class Function(Node):
 
     @checked
     def _check_libs(self) -> Function:
-        if wrong := unloadable(self.libs):
-            raise field_warning(f"libs: {wrong}")
+        if problem := unloadable(self.libs):
+            raise field_warning(f"libs: {problem}")
         return self
 
     @model_validator(mode="after")
@@ -148,7 +149,7 @@ class Function(Node):
 
     def examine(self, service: FindService) -> Iterable[tuple[str, Exception]]:
         """Yield the fields whose JavaScript does not parse, or needs a Node.js that is missing."""
-        return script_findings(self, service) if self.language != "python" else ()
+        return script_problems(self, service) if self.language != "python" else ()
 
     def input_files(self) -> Iterable[Input]:
         """Return the files and modules that Python code names."""
@@ -167,7 +168,11 @@ class Function(Node):
     def starts_late(self) -> bool:
         """Tell whether its code does nothing before the first message."""
         if self.language != "python":
-            return (found := simple(self)) is not None and not found.begin and found.body.is_whole
+            return (
+                (translation := simple(self)) is not None
+                and not translation.begin
+                and translation.body.is_whole
+            )
         return is_body(self.func) and not (self.initialize or self.finalize)
 
     @property
@@ -209,8 +214,8 @@ def start_javascript(config: Function, ctx: Context) -> Receive:
     check_modules(config.libs, ctx)
     if (policy := policy_of(ctx, config.sandbox)).confined:
         return ConfinedFunction(config, ctx, policy).receive
-    if _starts_with_companion(config, ctx):
-        return CompanionFunction(config, ctx).receive
+    if _starts_in_sidecar(config, ctx):
+        return SidecarFunction(config, ctx).receive
     if (translation := simple(config)) is not None:
         return SimpleFunction(config, ctx, translation, twin_of=twin_of).receive
     if not {"fs", "fs/promises"}.isdisjoint(modules_to_load(config.libs)):
@@ -218,9 +223,9 @@ def start_javascript(config: Function, ctx: Context) -> Receive:
     return JavaScriptFunction(config, ctx, twin_of=twin_of).receive
 
 
-def _starts_with_companion(config: Function, ctx: Context) -> bool:
+def _starts_in_sidecar(config: Function, ctx: Context) -> bool:
     """Return whether the node's modules, or context that it reads at startup, need Node.js."""
     if runs_in_nodejs(config.libs, ctx.service, confined=False):
         return True
-    keys = border_of(ctx).companion_keys if config.initialize else ()
+    keys = bridge_of(ctx).sidecar_keys if config.initialize else ()
     return bool(keys) and Needs(without_comments(config.initialize), ctx).reads(keys)

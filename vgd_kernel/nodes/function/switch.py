@@ -346,8 +346,8 @@ def _not(answer: bool | None) -> bool:
     return answer is False
 
 
-def _is_type(value: Any, wanted: Any) -> bool:
-    match wanted:
+def _is_type(value: Any, expected: Any) -> bool:
+    match expected:
         case "array":
             return isinstance(value, list)
         case "buffer":
@@ -364,7 +364,7 @@ def _is_type(value: Any, wanted: Any) -> bool:
             return is_number(value) and value == value
         case _:
             plain = not isinstance(value, (list, bytes, bytearray)) and value is not None
-            return plain and type_name(value) == wanted
+            return plain and type_name(value) == expected
 
 
 def _has_key(value: Any, key: Any) -> bool:
@@ -726,10 +726,10 @@ class Sequences:
         self._counts: dict[Any, Any] = {}
         self._routed: dict[Any, list[list[Any]]] = {}
         self._limits = limits_of(ctx.service)
-        for piece in ctx.keep(self._held):
-            self._waiting.setdefault(piece["id"], []).append(piece["msg"])
-            if "count" in piece:
-                self._counts[piece["id"]] = piece["count"]
+        for record in ctx.keep(self._held):
+            self._waiting.setdefault(record["id"], []).append(record["msg"])
+            if "count" in record:
+                self._counts[record["id"]] = record["count"]
 
     def _held(self) -> Iterator[dict[str, Any]]:
         for id, group in self._waiting.items():

@@ -181,8 +181,8 @@ class Template(Node):
         put = compile_target(self.field, self.fieldType, ctx)
         if self.fieldType == "msg":
             put = plain_errors(put)
-        goes_on = self.fieldType in ("msg", "flow", "global")  # Node-RED drops it otherwise
-        return lambda msg, value: (put(msg, value) or True) if goes_on else False
+        is_valid = self.fieldType in ("msg", "flow", "global")  # Node-RED drops it otherwise
+        return lambda msg, value: (put(msg, value) or True) if is_valid else False
 
 
 def renderer(template: Any, ctx: Context, *, json: bool, plain: bool) -> Render:

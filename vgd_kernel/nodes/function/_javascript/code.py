@@ -13,17 +13,21 @@ from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, Sidecars
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.security.module_rules import module_rules
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory, limits_of
-from vgd_kernel.nodes.function._javascript.needs import names_without_declaration, without_comments
+from vgd_kernel.nodes.function._javascript.analysis import (
+    names_without_declaration,
+    without_comments,
+)
 
 if TYPE_CHECKING:
     from vgd_kernel.model import Context
     from vgd_kernel.nodes.function.function import Function, Library
 
+
 _PARAMETERS = (
     "context, flow, global, env, RED, Buffer, util, console, setTimeout, setInterval, "
     "clearTimeout, clearInterval, URL, URLSearchParams, promisify, Date, __libs"
 )
-_REACHING = frozenset({"child_process", "fs", "fs/promises"})
+_FILE_MODULES = frozenset({"child_process", "fs", "fs/promises"})
 """Modules with file access, which the ``code_files`` setting can disable."""
 
 _IN_ISOLATE = frozenset({"buffer", "perf_hooks", "timers", "timers/promises", "util"})
@@ -58,13 +62,13 @@ def runs_in_nodejs(libs: Sequence[Library], service: FindService, *, confined: b
         restricted = confined or not limits_of(service).code_files
         engine_for(service, Sidecars).check(restricted=restricted)
     except PlatformError as error:
-        available = FALLBACK_MODULES - _REACHING if confined else FALLBACK_MODULES
-        if not (lacking := [name for name in modules if name not in available]):
+        available = FALLBACK_MODULES - _FILE_MODULES if confined else FALLBACK_MODULES
+        if not (missing := [name for name in modules if name not in available]):
             return False
         if not (action := error.remedy):
             raise
         advice = (
-            f"expected it to be installed for {', '.join(lacking)}. {action[0].upper()}{action[1:]}"
+            f"expected it to be installed for {', '.join(missing)}. {action[0].upper()}{action[1:]}"
         )
         raise ExpressionError(error.seen, advice=advice) from None
     return True
@@ -89,11 +93,11 @@ class JavaScriptError(FlowError):
         cause: Its ``cause``; the attribute is absent when it had none.
     """
 
-    def __init__(self, told: Mapping[str, Any]) -> None:
-        super().__init__(told["message"])
-        self.code = told.get("code")
-        if "cause" in told:
-            self.cause = told["cause"]
+    def __init__(self, details: Mapping[str, Any]) -> None:
+        super().__init__(details["message"])
+        self.code = details.get("code")
+        if "cause" in details:
+            self.cause = details["cause"]
 
 
 _GLOBALS = re.compile(
@@ -137,16 +141,16 @@ def check(source: str, isolate: JavaScript) -> None:
         raise ExpressionError(f"{text}. Fix the JavaScript on that line.") from None
 
 
-def findings(config: Function, service: FindService) -> Iterator[tuple[str, Exception]]:
+def problems(config: Function, service: FindService) -> Iterator[tuple[str, Exception]]:
     """Yield (field, error) for each problem that prevents a function from starting."""
-    yield from faults(config, service(JavaScriptFactory))
+    yield from syntax_errors(config, service(JavaScriptFactory))
     try:
         runs_in_nodejs(config.libs, service, confined=bool(config.sandbox))
     except ExpressionError as error:
         yield "libs", error
 
 
-def faults(config: Function, engine: JavaScriptFactory) -> Iterator[tuple[str, Exception]]:
+def syntax_errors(config: Function, engine: JavaScriptFactory) -> Iterator[tuple[str, Exception]]:
     """Yield (field, error) for each code field that does not parse."""
     try:
         isolate = engine.isolate("examine")
@@ -169,23 +173,23 @@ def check_modules(libs: Sequence[Library], ctx: Context) -> None:
         FlowError: A name is taken. Each such name is logged, as in Node-RED.
         ExpressionError: A module is invalid, or accesses files while ``code_files`` is off.
     """
-    taken, wrong = set(_TAKEN), False
+    taken, has_conflict = set(_TAKEN), False
     for library in libs:
         if library.var in taken:
-            wrong = True
+            has_conflict = True
             ctx.log(f"Invalid module variable name: {library.var}", level="error")
         taken.add(library.var)
-    if wrong:
+    if has_conflict:
         raise FlowError("Function node failed to load external modules")
     if missing := unloadable(libs):
         raise ExpressionError(f"libs: {missing}")
     for library in libs:
         if refusal := module_rules(ctx.service).refusal(library.module):
             raise ExpressionError(f"libs: {refusal}")
-    wanted = _REACHING.intersection(item.module.removeprefix("node:") for item in libs)
-    if wanted and not limits_of(ctx.service).code_files:
+    file_modules = _FILE_MODULES.intersection(item.module.removeprefix("node:") for item in libs)
+    if file_modules and not limits_of(ctx.service).code_files:
         raise ExpressionError(
-            f"libs: The module {min(wanted)!r} is disabled by the code_files setting. Use file "
+            f"libs: The module {min(file_modules)!r} is disabled by the code_files setting. Use file "
             "nodes to read and write files, or change the setting"
         )
 
@@ -226,9 +230,9 @@ def definition(key: str, spec: Mapping[str, Any], config: Function, *, waits: bo
     )
     apart = changes_globals(source)
     if not apart:
-        own = names_without_declaration(source, {library.var for library in config.libs})
-        own = [name for name in own if name not in _STANDARD.split()]
-        libraries += f"var {', '.join(own)}; " if own else ""
+        implicit = names_without_declaration(source, {library.var for library in config.libs})
+        implicit = [name for name in implicit if name not in _STANDARD.split()]
+        libraries += f"var {', '.join(implicit)}; " if implicit else ""
     kind = "async function" if waits else "function"
     # The semicolons keep a "use strict" in the code from being a directive, as in Node-RED.
     code = (
@@ -238,5 +242,50 @@ def definition(key: str, spec: Mapping[str, Any], config: Function, *, waits: bo
     )
     if config.language == "typescript":
         spec = {**spec, "lines": [len(_LINE_END.split(getattr(config, name))) for name in CODES]}
-    given = (key, spec, apart, code)
-    return f"__vgd.define({', '.join(map(json.dumps, given))}); 0"
+    arguments = (key, spec, apart, code)
+    return f"__vgd.define({', '.join(map(json.dumps, arguments))}); 0"
+
+
+# TypeScript: sucrase strips the types and preserves line numbers.
+
+_POSITION = re.compile(r"(.*) \((\d+):\d+\)", re.DOTALL)
+
+
+def without_types(config: Function, service: FindService) -> Function:
+    """Return a copy of the node with its TypeScript converted to JavaScript.
+
+    Raises:
+        ExpressionError: One does not parse; names the line.
+    """
+    if config.language != "typescript":
+        return config
+    codes = {name: _stripped(getattr(config, name), service) for name in CODES}
+    return config.model_copy(update=codes)
+
+
+def script_problems(config: Function, service: FindService) -> Iterator[tuple[str, Exception]]:
+    """Yield (field, error) for each problem that prevents the code from starting."""
+    codes = {}
+    for name in CODES if config.language == "typescript" else ():
+        try:
+            codes[name] = _stripped(getattr(config, name), service)
+        except ExpressionError as error:
+            codes[name] = ""
+            yield name, error
+        except PlatformError:  # reported when the node starts
+            return
+    yield from problems(config.model_copy(update=codes) if codes else config, service)
+
+
+def _stripped(source: str, service: FindService) -> str:
+    if not source.strip():
+        return source
+    strip = engine_for(service, JavaScriptFactory).library("typescript")
+    succeeded, text = json.loads(strip(json.dumps([source]).encode()))
+    if succeeded:
+        return str(text)
+    if (place := _POSITION.fullmatch(text)) is None:
+        raise ExpressionError(f"{text}. The TypeScript could not be parsed; simplify the code.")
+    raise ExpressionError(
+        f"line {place[2]}: SyntaxError: {place[1]}. Fix the TypeScript on that line."
+    )

@@ -18,22 +18,26 @@ from vgd_kernel.model.js.libraries import engine_for
 from vgd_kernel.model.js.sidecar import Sidecars
 from vgd_kernel.model.security.confinement import Policy, SandboxError
 from vgd_kernel.model.services import JavaScript
-from vgd_kernel.nodes.function._javascript.border import Border
+from vgd_kernel.nodes.function._javascript.bridge import Bridge
 from vgd_kernel.nodes.function._javascript.code import runs_in_nodejs
-from vgd_kernel.nodes.function._javascript.companion import CompanionFunction, Shared, code_limits
 from vgd_kernel.nodes.function._javascript.host import Answers
+from vgd_kernel.nodes.function._javascript.sidecar import (
+    SharedSidecar,
+    SidecarFunction,
+    code_limits,
+)
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.function.function import Function
 
-MOST_TIMERS = 10_000
+MAX_TIMERS = 10_000
 """Maximum number of timers per node, because they use memory in the flow's process."""
 
 _START = -1
 """The message number that represents the On Start code."""
 
 
-class _OwnBorder(Border):
+class _PrivateBridge(Bridge):
     """A bridge that shares no open HTTP requests with other bridges."""
 
     def __init__(self) -> None:
@@ -44,16 +48,16 @@ class _OwnBorder(Border):
         )
 
 
-class _Alone(Shared):
+class _PrivateSidecar(SharedSidecar):
     """The process of one node, which has nothing in common with the run's isolate."""
 
-    border_type = _OwnBorder
+    border_type = _PrivateBridge
 
 
-class ConfinedFunction(CompanionFunction):
+class ConfinedFunction(SidecarFunction):
     """One function node in its confined process."""
 
-    _most_at_once = 1  # the limits are those of one message
+    _max_batch = 1  # the limits are those of one message
 
     def __init__(self, config: Function, ctx: Context, policy: Policy) -> None:
         """Start the process and load the code.
@@ -68,20 +72,20 @@ class ConfinedFunction(CompanionFunction):
         self._is_dormant = False
         super().__init__(config, ctx)
 
-    def _engine(self) -> tuple[JavaScript, Border]:
+    def _engine(self) -> tuple[JavaScript, Bridge]:
         ctx, policy = self._ctx, self._policy
-        companions: Sidecars = engine_for(ctx.service, Sidecars)
+        sidecars: Sidecars = engine_for(ctx.service, Sidecars)
         self._timeout_s, self._ahead = self._config.timeout_s() or policy.time_s, None
-        self._shared = _Alone(Border())
+        self._shared = _PrivateSidecar(Bridge())
         self._shared.functions.append(self)
-        self._shared.engine = self._process = companions.confined(
+        self._shared.engine = self._process = sidecars.confined(
             policy,
             code_limits(ctx),
             policy.visible(ctx.process_environment),
             self._shared,
             needs_nodejs=self._asks_for_contexts,
         )
-        return self._process, self._shared.border
+        return self._process, self._shared.bridge
 
     def _answers(self) -> Answers:
         answers, visible = super()._answers(), self._policy.visible(self._ctx.process_environment)
@@ -106,10 +110,10 @@ class ConfinedFunction(CompanionFunction):
             self._set_deadline(_START)
 
     def _flush(self) -> None:
-        border = self._border
-        token = border.numbers(0)
+        bridge = self._bridge
+        token = bridge.numbers(0)
         super()._flush()
-        if self._waits and border is self._border and token in self._tokens:
+        if self._waits and bridge is self._bridge and token in self._tokens:
             self._set_deadline(token)
 
     def _set_deadline(self, token: int) -> None:
@@ -127,8 +131,8 @@ class ConfinedFunction(CompanionFunction):
             deadline := self._deadlines.pop(_START if kind == "r" else rest[0], None)
         ):
             deadline.cancel()
-        if kind == "t" and len(self._timers) >= MOST_TIMERS:
-            self._process.end(f"set more than {MOST_TIMERS:,} timers", "memory")
+        if kind == "t" and len(self._timers) >= MAX_TIMERS:
+            self._process.end(f"set more than {MAX_TIMERS:,} timers", "memory")
         elif kind == "j":
             self._ctx.after(0, self._enter, {"answer": [rest[0], False, _NO_JSONATA]})
         else:
@@ -159,12 +163,12 @@ class ConfinedFunction(CompanionFunction):
             self._process.overstep,
         )
 
-    def _tell_idle_loss(self, error: FlowError) -> None:
+    def _report_idle_loss(self, error: FlowError) -> None:
         self._ctx.error(error, {})
 
     def _release(self) -> Awaitable[None] | None:
         self._shared.functions.clear()
-        self._border.replicas.close()
+        self._bridge.replicas.close()
         return self._process.stop()
 
 

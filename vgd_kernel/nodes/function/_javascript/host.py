@@ -11,7 +11,7 @@ from typing import Any
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.services import JavaScript
-from vgd_kernel.nodes.function._javascript.border import Border
+from vgd_kernel.nodes.function._javascript.bridge import Bridge
 from vgd_kernel.nodes.network import _http_functions
 
 Answers = Mapping[str, Callable[..., Any]]
@@ -76,10 +76,10 @@ def encoding_named(label: str) -> str | None:
     if label in _CODECS or label in _ALIASES:
         return _ALIASES.get(label, label)
     try:
-        found = codecs.lookup(label).name
+        codec = codecs.lookup(label).name
     except LookupError:
         return None
-    return _LABELS.get(found, "shift_jis" if found == "shift_jis" else None)
+    return _LABELS.get(codec, "shift_jis" if codec == "shift_jis" else None)
 
 
 def decoded(name: str, data: bytes, fatal: bool, final: bool) -> tuple[str | None, int]:
@@ -106,7 +106,7 @@ _ANSWERS: Answers = {
 }
 
 
-def answering(border: Border, more: Answers) -> Callable[[bytes], bytes]:
+def host_handler(border: Bridge, more: Answers) -> Callable[[bytes], bytes]:
     """Return a handler that maps a JSON [kind, arguments] to a JSON value or error."""
     answers = {**_ANSWERS, **more}
 

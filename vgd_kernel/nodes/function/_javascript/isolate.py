@@ -35,8 +35,15 @@ from vgd_kernel.model.runtime.folders import folder_of
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
 from vgd_kernel.model.telemetry.events import status_arguments
-from vgd_kernel.nodes.function._javascript.ahead import FEWEST, ahead_of
-from vgd_kernel.nodes.function._javascript.border import Border, border_of, flat_part
+from vgd_kernel.nodes.function._javascript.analysis import (
+    MessageUse,
+    Needs,
+    calls_done,
+    undeclared_names,
+    use_of_msg,
+    without_comments,
+)
+from vgd_kernel.nodes.function._javascript.bridge import Bridge, bridge_of, flat_part
 from vgd_kernel.nodes.function._javascript.code import (
     LOAD_S,
     JavaScriptError,
@@ -46,26 +53,19 @@ from vgd_kernel.nodes.function._javascript.code import (
     may_wait,
     modules_to_load,
 )
-from vgd_kernel.nodes.function._javascript.host import Answers, answering, load_prelude
-from vgd_kernel.nodes.function._javascript.needs import (
-    MessageUse,
-    Needs,
-    calls_done,
-    undeclared_names,
-    use_of_msg,
-    without_comments,
-)
+from vgd_kernel.nodes.function._javascript.host import Answers, host_handler, load_prelude
+from vgd_kernel.nodes.function._javascript.lookahead import MIN_BATCH, lookahead_for
 from vgd_kernel.nodes.function._javascript.replicas import NodeContexts
 
 if TYPE_CHECKING:
-    from vgd_kernel.nodes.function._javascript.companion import TwinOf
+    from vgd_kernel.nodes.function._javascript.sidecar import TwinOf
     from vgd_kernel.nodes.function.function import Function
 
 
 TIMEOUT_S = 10.0
 """Default time limit of one call. An infinite loop would block the entire run."""
 
-MOST_AT_ONCE = 1000
+MAX_BATCH = 1000
 """Messages per call: this amortizes the 15 us overhead, and takes about 2 ms."""
 
 DEFAULT_S = 5.0
@@ -94,7 +94,7 @@ class _Work:
 class JavaScriptFunction:
     """One function node in the isolate of its flow."""
 
-    _most_at_once = MOST_AT_ONCE
+    _max_batch = MAX_BATCH
     _asks_for_contexts = False
 
     def __init__(
@@ -121,13 +121,13 @@ class JavaScriptFunction:
         self._needs = Needs(self._source, ctx)
         self._env = {name: ctx.env(name) for name in self._needs.env}
         self._waits = may_wait(config, in_nodejs=self._asks_for_contexts)
-        self._at_once = 1 if self._waits and not self._asks_for_contexts else self._most_at_once
+        self._batch_size = 1 if self._waits and not self._asks_for_contexts else self._max_batch
         self._contexts: NodeContexts | None = None
         self._handler = handler or self.receive
         self._twin_of = twin_of
         self._use = None if self._waits else use_of_msg(config.func)
-        self._told_use: MessageUse | None = None
-        self._ahead = ahead_of(config, self._source, self._use)
+        self._sent_use: MessageUse | None = None
+        self._ahead = lookahead_for(config, self._source, self._use)
         self._keeps = self._waits or bool(self._needs.env)
         self._queue: list[Message] = []
         self._ready = not config.initialize.strip()
@@ -146,15 +146,15 @@ class JavaScriptFunction:
         self._is_defined = self._is_routine = False
         self._wire_counts: tuple[int, ...] = ()
         self._twin: Callable[[Message], None] | None = None
-        self._isolate, self._border = self._engine()
+        self._isolate, self._bridge = self._engine()
         ctx.on_close(self._close)
         self._begin()
 
-    def _engine(self) -> tuple[JavaScript, Border]:
+    def _engine(self) -> tuple[JavaScript, Bridge]:
         factory = self._ctx.service(JavaScriptFactory)  # type: ignore[type-abstract]  # by protocol
-        isolate, border = factory.isolate(self._ctx.run_id), border_of(self._ctx)
-        border.replicas.isolates[isolate] = None
-        return isolate, border
+        isolate, bridge = factory.isolate(self._ctx.run_id), bridge_of(self._ctx)
+        bridge.replicas.isolates[isolate] = None
+        return isolate, bridge
 
     def _begin(self) -> None:
         self._define()
@@ -176,15 +176,15 @@ class JavaScriptFunction:
     def _define(self) -> None:
         config, ctx = self._config, self._ctx
         modules = [library.module for library in config.libs]
-        answer = answering(self._border, self._answers())
+        answer = host_handler(self._bridge, self._answers())
         if load_prelude(self._isolate, answer, " ".join((self._source, *modules))):
-            self._border.replicas.close()
+            self._bridge.replicas.close()
         if self._needs.scopes:
-            self._contexts = NodeContexts(self._border.replicas, self._needs, ctx)
+            self._contexts = NodeContexts(self._bridge.replicas, self._needs, ctx)
         has_variables = bool(self._contexts) and _has_variables(self._source, config.initialize)
         for module in modules_to_load(config.libs):
             self._isolate.provide(f"node:{module}")
-        self._around = self._look_around()
+        self._around = self._wiring()
         spec = {
             "id": ctx.id,
             "name": ctx.name,
@@ -193,7 +193,7 @@ class JavaScriptFunction:
             "libs": modules,
             "limitMs": math.ceil(config.timeout_s() * 1000),
             "flow": ctx.flow_id,
-            "facts": self._border.pack(
+            "facts": self._bridge.pack(
                 {"env": self._env_values(), "seed": self._needs.seed(ctx)}
             ).decode(),
             "envKnown": self._needs.env_known,
@@ -229,20 +229,20 @@ class JavaScriptFunction:
             return
         self._queue.append(msg)
         if self._ready:
-            if self._at_once > 1:  # async code must reach its first await one message at a time
-                self._queue += self._ctx.following(self._handler, self._at_once - 1)
+            if self._batch_size > 1:  # async code must reach its first await one message at a time
+                self._queue += self._ctx.following(self._handler, self._batch_size - 1)
             if not self._runs_ahead():
                 self._flush()
 
     def _took_alone(self, msg: Message) -> bool:
         """Try the fast path of `_flush`: a single flat message, with no state to synchronize."""
-        ctx, border, use = self._ctx, self._border, self._use
-        if use is None or use is not self._told_use or self._known or self._queue:
+        ctx, bridge, use = self._ctx, self._bridge, self._use
+        if use is None or use is not self._sent_use or self._known or self._queue:
             return False
         if (
-            border.let_go
-            or border.companion_keys
-            or border.is_busy
+            bridge.released
+            or bridge.sidecar_keys
+            or bridge.is_busy
             or ctx.behind(self._handler) != 0
         ):
             return False
@@ -253,12 +253,12 @@ class JavaScriptFunction:
         current = b""
         if self._contexts is not None:
             self._contexts.refresh(self._key)
-            if border.replicas.outbox:
+            if bridge.replicas.outbox:
                 return False
             current = b'"current":"%s",' % self._name if self._asks_for_contexts else b""
-        first = border.numbers(1)
+        first = bridge.numbers(1)
         self._tokens = {first: msg}
-        border.wholes[first] = msg
+        bridge.originals[first] = msg
         text = b'{"key":"%s","first":%d,%s"parts":[%s]}' % (self._name, first, current, part)
         if self._outlasts and (hold := ctx.hold(msg)):
             self._for(_Work([hold]), partial(self._call, [self], text))
@@ -271,36 +271,36 @@ class JavaScriptFunction:
         """Send the queued messages to the engine. No other node runs until all are handled."""
         if not self._ready or not self._queue:
             return
-        batch, self._queue = self._queue[: self._at_once], self._queue[self._at_once :]
+        batch, self._queue = self._queue[: self._batch_size], self._queue[self._batch_size :]
         if self._queue:
             self._ctx.next(self._flush)
-        first = self._border.numbers(len(batch))
+        first = self._bridge.numbers(len(batch))
         tokens = dict(enumerate(batch, first))
         if self._keeps:
             self._tokens |= tokens
         else:
             self._tokens = tokens
         alone = self._is_alone()
-        run = self._run_of_functions(alone=alone)
-        self._border.met_companion = False
-        given = self._news(run)
+        run = self._function_chain(alone=alone)
+        self._bridge.met_sidecar = False
+        request = self._state_changes(run)
         if alone:
-            given["alone"] = True
+            request["alone"] = True
         self._is_routine = len(run) == 1 and not (alone or self._keeps)
         if self._is_routine:
             self._wire_counts = self._ctx.wire_counts
-        use = self._use_in(run, given)
-        parts = None if use is None else self._border.pack_parts(use, batch, tokens)
+        use = self._use_in(run, request)
+        parts = None if use is None else self._bridge.pack_parts(use, batch, tokens)
         if parts is None:
-            text = self._border.pack({"key": self._key, "first": first} | given, batch)
-        elif not given:
+            text = self._bridge.pack({"key": self._key, "first": first} | request, batch)
+        elif not request:
             text = b'{"key":"%s","first":%d,%s}' % (self._name, first, parts)
         else:
-            given |= {"key": self._key, "first": first}
-            text = self._border.pack(given)[:-1] + b"," + parts + b"}"
-        if (self._border.met_companion or self._reads_companion()) and self._twin_of:
+            request |= {"key": self._key, "first": first}
+            text = self._bridge.pack(request)[:-1] + b"," + parts + b"}"
+        if (self._bridge.met_sidecar or self._reads_sidecar()) and self._twin_of:
             for node in run:
-                node._tell_again()
+                node._resend_state()
             self._hand_over(batch, self._twin_of)
         elif self._outlasts and (holds := [*filter(None, map(self._ctx.hold, batch))]):
             work = _Work(holds)
@@ -309,7 +309,7 @@ class JavaScriptFunction:
             self._for(work, partial(self._call, run, text))
         else:
             self._call(run, text)
-        if not (self._keeps or self._border.is_busy):
+        if not (self._keeps or self._bridge.is_busy):
             self._tokens = {}  # a context value that a message holds would be compared forever
 
     def _for(self, work: _Work | None, call: Callable[[], None]) -> None:
@@ -330,7 +330,7 @@ class JavaScriptFunction:
         """Return whether other nodes must run before the downstream functions."""
         return self._waits or self._ctx.behind(self._handler) != 0
 
-    def _run_of_functions(self, *, alone: bool = False) -> list[JavaScriptFunction]:
+    def _function_chain(self, *, alone: bool = False) -> list[JavaScriptFunction]:
         """Return this function and the downstream ones that the isolate can call directly."""
         if alone:
             return [self]
@@ -339,84 +339,84 @@ class JavaScriptFunction:
             ctx = run[-1]._ctx
             receiver = None if ctx.completion_heard else ctx.only_receiver
             after = getattr(receiver, "__self__", None)
-            if not isinstance(after, JavaScriptFunction) or not after._inside(self._border):
+            if not isinstance(after, JavaScriptFunction) or not after._inside(self._bridge):
                 after = None
             run[-1]._after = after
             if after is None or after in run:
                 return run
             run.append(after)
 
-    def _rests(self) -> bool:
+    def _is_idle(self) -> bool:
         """Return whether the isolate has finished all its work and reported the effects."""
-        busy = self._queue or self._border.is_busy
+        busy = self._queue or self._bridge.is_busy
         return self._ready and not busy
 
-    def _inside(self, border: Border) -> bool:
+    def _inside(self, bridge: Bridge) -> bool:
         """Return whether the engine of a bridge can pass messages to this function directly."""
         busy = self._failed or self._keeps or self._queue or self._ctx.completion_heard
-        is_here = self._border is border and self._twin is None and not self._reads_companion()
+        is_here = self._bridge is bridge and self._twin is None and not self._reads_sidecar()
         return self._ready and is_here and not busy
 
-    def _reads_companion(self) -> bool:
+    def _reads_sidecar(self) -> bool:
         """Return whether the code may read a context value that lives in the sidecar."""
-        keys = self._border.companion_keys
+        keys = self._bridge.sidecar_keys
         return bool(keys) and self._needs.reads(keys)
 
     def _hand_over(self, msgs: list[Message], twin_of: TwinOf) -> None:
         """Pass these messages, and all later ones, to a twin in the sidecar."""
-        for token in range(self._border.numbers(0) - len(msgs), self._border.numbers(0)):
+        for token in range(self._bridge.numbers(0) - len(msgs), self._bridge.numbers(0)):
             self._tokens.pop(token, None)
         twin = twin_of(self)
         self._twin = twin.receive
         twin.take([*msgs, *self._queue])
         self._queue = []
 
-    def _use_in(self, run: list[JavaScriptFunction], given: dict[str, Any]) -> MessageUse | None:
+    def _use_in(self, run: list[JavaScriptFunction], request: dict[str, Any]) -> MessageUse | None:
         """Return how a chain uses messages, and add that to the request if it has changed."""
         use = self._use
         if len(run) > 1:
             for node in run[1:]:
                 use = use and node._use and use.joined(node._use)
-        if use is not None and use != self._told_use:
-            self._told_use = use
-            given["use"] = use.as_json()
+        if use is not None and use != self._sent_use:
+            self._sent_use = use
+            request["use"] = use.as_json()
         return use
 
-    def _news(self, run: list[JavaScriptFunction]) -> dict[str, Any]:
+    def _state_changes(self, run: list[JavaScriptFunction]) -> dict[str, Any]:
         """Return the state changes that the isolate has not received. Usually there are none."""
-        given: dict[str, Any] = {}
+        request: dict[str, Any] = {}
         for node in run:
             if node._stale or node._known is not node._after:
                 node._known, node._stale = node._after, False
-                given.setdefault("next", {})[node._key] = node._after and node._after._key
-            around = node._look_around()
+                request.setdefault("next", {})[node._key] = node._after and node._after._key
+            around = node._wiring()
             if around != node._around:
                 node._around = around
-                given.setdefault("around", {})[node._key] = around
+                request.setdefault("around", {})[node._key] = around
             if node._contexts is not None:
                 node._contexts.refresh(node._key)
-        self._add_contexts(run, given)
-        if self._border.let_go:
-            given["free"], self._border.let_go[:] = self._border.let_go[:], []
+        self._add_contexts(run, request)
+        if self._bridge.released:
+            request["free"], self._bridge.released[:] = self._bridge.released[:], []
         if self._waits:
-            given["waits"] = True
-        return given
+            request["waits"] = True
+        return request
 
-    def _add_contexts(self, run: list[JavaScriptFunction], given: dict[str, Any]) -> None:
-        replicas = self._border.replicas
+    def _add_contexts(self, run: list[JavaScriptFunction], request: dict[str, Any]) -> None:
+        replicas = self._bridge.replicas
         if not self._asks_for_contexts:
             if replicas.outbox:
-                given["contexts"] = replicas.updates()
+                request["contexts"] = replicas.updates()
         elif not replicas.outbox and (users := [node._key for node in run if node._contexts]):
-            given["current"] = " ".join(users)  # they need not ask
+            request["current"] = " ".join(users)  # they need not ask
 
-    def _enter(self, given: dict[str, Any]) -> None:
+    def _enter(self, request: dict[str, Any]) -> None:
         """Send the isolate a request other than a batch of messages."""
-        run = self._run_of_functions()
-        given |= {"key": self._key, "alone": self._is_alone()} | self._news(run)
+        run = self._function_chain()
+        request |= {"key": self._key, "alone": self._is_alone()} | self._state_changes(run)
         # messages that were left in the isolate may be those of a function that waits for promises
-        settle = self._waits or not given.keys().isdisjoint({"answer", "fire", "init", "more"})
-        self._call(run, self._border.pack(given | {"waits": settle}), settle=settle)
+        settle = self._waits or not request.keys().isdisjoint({"answer", "fire", "init", "more"})
+        self._call(run, self._bridge.pack(request | {"waits": settle}), settle=settle)
 
     def _call(self, run: list[JavaScriptFunction], text: bytes, *, settle: bool = False) -> None:
         timeout_s = self._timeout_s
@@ -424,7 +424,7 @@ class JavaScriptFunction:
             timeout_s = min(node._timeout_s for node in run)
         settle = settle or self._waits
         try:
-            told = self._isolate.enter(text, timeout_s=timeout_s, settle=settle)
+            effects = self._isolate.enter(text, timeout_s=timeout_s, settle=settle)
         except NodeTimeoutError as error:
             rest: dict[str, Any] = {
                 "key": self._key,
@@ -433,21 +433,21 @@ class JavaScriptFunction:
             if isinstance(error, NodeMemoryError):
                 rest |= {"heavy": True, "retained": error.retained_bytes}
             for node in run:
-                node._tell_again()
+                node._resend_state()
             self._add_contexts([], rest)
-            told = self._isolate.enter(json.dumps(rest).encode())
+            effects = self._isolate.enter(json.dumps(rest).encode())
         if not self._asks_for_contexts:
-            self._border.replicas.outbox.clear()
-        self._carry_out(told)
+            self._bridge.replicas.outbox.clear()
+        self._apply_effects(effects)
 
-    def _tell_again(self) -> None:
+    def _resend_state(self) -> None:
         """Resend the state with the next call, because the last request may have been lost."""
-        self._told_use, self._stale, self._around = None, True, {}
+        self._sent_use, self._stale, self._around = None, True, {}
 
     def _env_values(self) -> dict[str, Any]:
         return {k: None if v is UNDEFINED else v for k, v in self._env.items()}
 
-    def _look_around(self) -> dict[str, bool]:
+    def _wiring(self) -> dict[str, bool]:
         """Return the wiring flags that a deployment can change while this node keeps running."""
         heard = self._ctx.completion_heard
         return {
@@ -456,11 +456,11 @@ class JavaScriptFunction:
             "completes": heard,
         }
 
-    def _carry_out(self, text: bytes) -> None:
-        border = self._border
-        border.is_busy = carry_out(border, text)
-        if not border.is_busy:
-            border.wholes.clear()
+    def _apply_effects(self, text: bytes) -> None:
+        bridge = self._bridge
+        bridge.is_busy = apply_effects(bridge, text)
+        if not bridge.is_busy:
+            bridge.originals.clear()
 
     def _started(self, good: bool) -> None:
         self._ready, self._failed = good, not good
@@ -489,21 +489,21 @@ class JavaScriptFunction:
         return release
 
     def _finalize(self) -> None:
-        given: dict[str, Any] = {"key": self._key, "close": True}
+        request: dict[str, Any] = {"key": self._key, "close": True}
         if self._contexts is not None:
             self._contexts.refresh(self._key)
-        self._add_contexts([], given)
-        self._carry_out(self._isolate.enter(self._border.pack(given)))
+        self._add_contexts([], request)
+        self._apply_effects(self._isolate.enter(self._bridge.pack(request)))
 
     def _release(self) -> Awaitable[None] | None:
-        replicas = self._border.replicas
+        replicas = self._bridge.replicas
         if len(replicas.isolates) == 1 and replicas.has_live_values():
             self._ctx.at_run_end(self._leave_engine)
             return None
         return self._leave_engine()
 
     def _leave_engine(self) -> Awaitable[None] | None:
-        replicas = self._border.replicas
+        replicas = self._bridge.replicas
         if len(replicas.isolates) == 1:
             replicas.close()
         del replicas.isolates[self._isolate]
@@ -514,33 +514,33 @@ class JavaScriptFunction:
 
     def _was_ahead(self, msg: Message) -> bool:
         """Apply a message's precomputed effects. Return False if there are none."""
-        found = self._ahead and self._ahead.take(msg)
-        if not found:
+        cached = self._ahead and self._ahead.take(msg)
+        if not cached:
             return False
-        number, effects = found
+        number, effects = cached
         self._tokens = {number: msg}
-        self._border.wholes[number] = msg
-        self._carry_out(effects)
+        self._bridge.originals[number] = msg
+        self._apply_effects(effects)
         return True
 
     def _runs_ahead(self) -> bool:
         """Run the code on the queued message and later ones. Return whether it was handled."""
         ahead = self._ahead
-        if not ahead or len(self._queue) > 1 or self._ctx.completion_heard or self._border.is_busy:
+        if not ahead or len(self._queue) > 1 or self._ctx.completion_heard or self._bridge.is_busy:
             return False
-        msgs = [*self._queue, *self._ctx.upcoming(self.receive, ahead.most)]
-        parts = ahead.text_of(msgs) if len(msgs) >= FEWEST else None
+        msgs = [*self._queue, *self._ctx.upcoming(self.receive, ahead.limit)]
+        parts = ahead.text_of(msgs) if len(msgs) >= MIN_BATCH else None
         if parts is None:
             return False
-        first = self._border.numbers(len(msgs))
-        given = self._news([self]) | {"key": self._key, "ahead": True, "first": first}
-        self._use_in([self], given)
-        text = self._border.pack(given)[:-1] + b',"parts":' + parts + b"}"
+        first = self._bridge.numbers(len(msgs))
+        request = self._state_changes([self]) | {"key": self._key, "ahead": True, "first": first}
+        self._use_in([self], request)
+        text = self._bridge.pack(request)[:-1] + b',"parts":' + parts + b"}"
         try:
             ahead.run(msgs, first, lambda: self._isolate.enter(text, timeout_s=self._timeout_s))
         except NodeTimeoutError:
             self._ahead = None
-            self._tell_again()
+            self._resend_state()
             self._isolate.enter(b'{"forget":true}')
             return False
         handled = self._was_ahead(msgs[0])
@@ -635,22 +635,22 @@ RUNNING: dict[str, Any] = {}
 """Function nodes by key. An engine reports the effects of all its nodes together."""
 
 
-def carry_out(border: Border, text: bytes) -> bool:
+def apply_effects(bridge: Bridge, text: bytes) -> bool:
     """Apply a list of effects. Return whether messages are still waiting in the engine."""
     has_more = False
-    border.replicas.prefetched.clear()
-    for key, kind, *rest in border.unpack(text):
+    bridge.replicas.prefetched.clear()
+    for key, kind, *rest in bridge.unpack(text):
         if kind == "c":
-            border.replicas.take(rest[0])
+            bridge.replicas.take(rest[0])
             continue
         if kind == "v":
-            border.replicas.prefetched[tuple(rest[0])] = rest[1]
+            bridge.replicas.prefetched[tuple(rest[0])] = rest[1]
             continue
         owner = RUNNING.get(key)
-        if owner is None or owner._border is not border:  # an engine may act only for its nodes
+        if owner is None or owner._bridge is not bridge:  # an engine may act only for its nodes
             continue
         if kind == "M":
-            border.send_merged(rest[0], owner._ctx.send)
+            bridge.send_merged(rest[0], owner._ctx.send)
         elif kind == "m":
             send = owner._ctx.send
             for msg in rest[0]:
@@ -663,10 +663,10 @@ def carry_out(border: Border, text: bytes) -> bool:
 
 def _send_result(
     ctx: Context,
-    came: Mapping[int, Message],
+    inputs: Mapping[int, Message],
     number: int | None,
     result: Any,
-    then: Any,
+    snapshot: Any,
     comes_back: bool = False,
 ) -> None:
     """Send a result in Node-RED's format.
@@ -676,23 +676,23 @@ def _send_result(
 
     Args:
         ctx: The function node's context.
-        came: The input messages, by number.
+        inputs: The input messages, by number.
         number: The number of the input that produced the result.
         result: The result's current value.
-        then: Its value when the code sent it without cloning, or None if it was cloned.
+        snapshot: Its value when the code sent it without cloning, or None if it was cloned.
         comes_back: The result is the input message, which must keep its identity.
     """
-    msg = came.get(number) if comes_back and number is not None else None
+    msg = inputs.get(number) if comes_back and number is not None else None
     if msg is not None:
         msg.clear()
         msg.update(result)
         ctx.send(msg)
         return
-    if then is None:
+    if snapshot is None:
         ctx.emit(result)
         return
-    ctx.emit(then)
-    first, now = _first_of(then), _first_of(result)
+    ctx.emit(snapshot)
+    first, now = _first_of(snapshot), _first_of(result)
     if first is not None and now is not None:
         msgid = first.get("_msgid")
         first.clear()
@@ -703,8 +703,8 @@ def _first_of(result: Any) -> Message | None:
     """Return the first message of a result in Node-RED's shape."""
     if isinstance(result, dict):
         return result
-    found = (_first_of(item) for item in result if item is not None) if result else ()
-    return next((msg for msg in found if msg is not None), None)
+    firsts = (_first_of(item) for item in result if item is not None) if result else ()
+    return next((msg for msg in firsts if msg is not None), None)
 
 
 class LinkCalls:
@@ -714,7 +714,7 @@ class LinkCalls:
         self._ctx = platform(ctx)
         self._answer = answer
         self._open: dict[str, tuple[int, Timer, Message]] = {}
-        self._ctx.on_link_return(self._come_back)
+        self._ctx.on_link_return(self._on_return)
 
     def ask(self, kind: str, number: int, *rest: Any) -> None:
         begin = self._begin if kind == "k" else self._evaluate if kind == "j" else self._commit
@@ -758,7 +758,7 @@ class LinkCalls:
         else:
             self._ctx.after(0, self._answer, number, True, {"value": value})
 
-    def _come_back(self, call: str, msg: Message) -> None:
+    def _on_return(self, call: str, msg: Message) -> None:
         if call in self._open:
             number, timer, sent = self._open.pop(call)
             timer.cancel()

@@ -21,7 +21,7 @@ _SAFE = 2**53
 _HALF = 2**52
 """The sum of two integers below this magnitude is exact."""
 
-_MOST_TEXT = 1_000_000
+_MAX_STRING = 1_000_000
 """Maximum length of a concatenated string. Longer ones go to V8, which limits memory."""
 
 _NUMERAL = re.compile(r"-?(?:0|[1-9][0-9]{0,14})(?:\.[0-9]{1,15})?\Z", re.ASCII)
@@ -30,7 +30,7 @@ _LEAVES = frozenset({str, int, float, bool, type(None), type(UNDEFINED)})
 _CONTAINERS = frozenset({dict, list})
 _NUMBERS = frozenset({int, float})
 
-_MOST = 100
+_MAX_ARGUMENTS = 100
 """The argument limit of variadic functions."""
 
 
@@ -84,7 +84,7 @@ def plus(left: Any, right: Any) -> Any:
     if left.__class__ is not str and right.__class__ is not str:
         return result(number(left) + number(right))
     first, second = text(left), text(right)
-    if len(first) + len(second) > _MOST_TEXT or _HIGH_END.search(first):
+    if len(first) + len(second) > _MAX_STRING or _HIGH_END.search(first):
         raise UncertainError
     return first + second
 
@@ -249,8 +249,8 @@ def restore(holder: dict[str, Any], before: dict[str, Any]) -> None:
 
 def undo(changes: list[tuple[Any, ...]]) -> None:
     """Undo what a body has changed, the last change first."""
-    for call, *given in reversed(changes):
-        call(*given)
+    for call, *arguments in reversed(changes):
+        call(*arguments)
 
 
 ABSENT = object()
@@ -309,10 +309,10 @@ def _round(value: Any) -> int | float:
 
 def _extreme(find: Callable[[list[Any]], Any]) -> Callable[..., Any]:
     def among(*values: Any) -> Any:
-        found = list(map(number, values))
-        if any(map(math.isnan, found)):
+        numbers = list(map(number, values))
+        if any(map(math.isnan, numbers)):
             raise UncertainError
-        return find(found)
+        return find(numbers)
 
     return among
 
@@ -369,8 +369,8 @@ FUNCTIONS = {
     "Math.abs": Callee(lambda value: result(abs(number(value)))),
     "Math.ceil": Callee(lambda value: result(math.ceil(number(value)))),
     "Math.floor": Callee(lambda value: result(math.floor(number(value)))),
-    "Math.max": Callee(_extreme(max), 1, _MOST),
-    "Math.min": Callee(_extreme(min), 1, _MOST),
+    "Math.max": Callee(_extreme(max), 1, _MAX_ARGUMENTS),
+    "Math.min": Callee(_extreme(min), 1, _MAX_ARGUMENTS),
     "Math.round": Callee(_round),
     "Math.sqrt": Callee(lambda value: result(math.sqrt(number(value)))),
     "Math.trunc": Callee(lambda value: result(math.trunc(number(value)))),

@@ -38,11 +38,11 @@ def is_mutable(value: Any) -> bool:
     return isinstance(value, _CONTAINERS)
 
 
-def _most_references(values: list[Any]) -> int:
+def _max_refcount(values: list[Any]) -> int:
     return max(map(sys.getrefcount, values))
 
 
-_UNREFERENCED = _most_references([[]])
+_UNREFERENCED = _max_refcount([[]])
 
 
 class Reference:
@@ -75,13 +75,13 @@ class Reference:
             owners: How many references to the container the store itself has.
         """
         level = [self.value]
-        if _most_references(level) > _UNREFERENCED + 1 + owners:
+        if _max_refcount(level) > _UNREFERENCED + 1 + owners:
             return True
         self._checks += 1
         if self._checks.bit_count() > 1:
             return True
         while level := _children(level):
-            if _most_references(level) > _UNREFERENCED + 1:  # this also ends cycles
+            if _max_refcount(level) > _UNREFERENCED + 1:  # this also ends cycles
                 return True
         return False
 

@@ -21,15 +21,15 @@ from vgd_kernel.nodes.function._javascript.mirror import ScopeMirror
 from vgd_kernel.nodes.function._javascript.references import fingerprint, is_mutable
 
 if TYPE_CHECKING:
-    from vgd_kernel.nodes.function._javascript.border import Border
-    from vgd_kernel.nodes.function._javascript.needs import Needs
+    from vgd_kernel.nodes.function._javascript.analysis import Needs
+    from vgd_kernel.nodes.function._javascript.bridge import Bridge
 
 logger = logging.getLogger(__name__)
 
 LARGE = 200
 """Characters of JSON from which sending a value costs more than a call that fetches it."""
 
-MOST_PATCHES = 10_000
+MAX_PATCHES = 10_000
 """An engine that has missed more changes of a value gets the whole value again."""
 
 FETCH_S = 1.0
@@ -110,12 +110,12 @@ class Replica:
             del self.stale[key]
             engine.queue(self.number, str(key), "delete")
             return
-        border = engine.border
-        met_before, border.met_companion = border.met_companion, False
+        bridge = engine.bridge
+        met_before, bridge.met_sidecar = bridge.met_sidecar, False
         text = engine.text_of(self._exact(key, value))
-        if not border.met_companion:  # otherwise it stays stale, so that each reader notices
+        if not bridge.met_sidecar:  # otherwise it stays stale, so that each reader notices
             del self.stale[key]
-        border.met_companion |= met_before
+        bridge.met_sidecar |= met_before
         is_faithful = not is_mutable(value) or engine.is_faithful(value, text)
         _mark(self._python_only, key, not is_faithful)
         _mark(self.large, key, len(text) > LARGE)
@@ -128,7 +128,7 @@ class Replica:
     def _exact(self, key: Any, value: Any) -> Any:
         """Return a value with its Maps and functions, if the run's isolate has them."""
         for other in self.mirror.replicas:
-            is_isolate = other.engine.border is self.engine.border.isolate
+            is_isolate = other.engine.bridge is self.engine.bridge.isolate
             if is_isolate and key in other.lossy and key not in self.lossy:
                 other.refresh((key,))
                 return other.engine.value_of(other._request("exact", key))
@@ -140,7 +140,7 @@ class Replica:
             return
         waiting = self.patches.setdefault(key, [])
         waiting.append(text := self.engine.text_of(patches))
-        if len(waiting) > MOST_PATCHES or not _has_string_keys(patches):
+        if len(waiting) > MAX_PATCHES or not _has_string_keys(patches):
             self.stale[key] = None
         elif not self.engine.is_faithful(patches, text):
             self._python_only.add(key)
@@ -179,7 +179,7 @@ class Replica:
         _mark(self.lossy, key, bool(loss))
         _mark(self._collections, key, loss == "collection")
         if loss:
-            self.engine.keeps_alive(self, key)
+            self.engine.mark_lossy(self, key)
 
     def take(self, key: str, kind: str, *arguments: Any) -> None:
         """Apply a change that the engine reports."""
@@ -222,7 +222,7 @@ class Replica:
     def _apply(self, key: str, texts: list[str], is_lossy: bool) -> None:
         if is_lossy:
             self.lossy.add(key)
-            self.engine.keeps_alive(self, key)
+            self.engine.mark_lossy(self, key)
             for other in self.mirror.replicas:
                 if other is not self:
                     other.stale[key] = None
@@ -262,8 +262,8 @@ class Replicas:
         is_asking: The engine is waiting for an answer, and cannot be called.
     """
 
-    def __init__(self, border: Border) -> None:
-        self.border = border
+    def __init__(self, bridge: Bridge) -> None:
+        self.bridge = bridge
         self.isolates: dict[JavaScript, None] = {}
         self.contended: set[str] = set()
         self.linking: set[Replica] = set()
@@ -350,16 +350,16 @@ class Replicas:
         except NodeMemoryError:  # the next call may use more
             answer = isolate.enter(b"!" + text[1:], timeout_s=REQUEST_S)
         self.outbox.clear()
-        value, error = self.border.unpack(answer)
+        value, error = self.bridge.unpack(answer)
         if error:
             raise ExpressionError(f"The context value {request[2]!r} cannot be read: {error}")
         return value
 
     def text_of(self, value: Any) -> str:
-        return self.border.pack_value(value).decode()
+        return self.bridge.pack_value(value).decode()
 
     def value_of(self, text: str) -> Any:
-        return self.border.unpack(text.encode())
+        return self.bridge.unpack(text.encode())
 
     def is_faithful(self, value: Any, text: str) -> bool:
         """Tell whether a value would come back from JavaScript as it is."""
@@ -370,15 +370,15 @@ class Replicas:
         except (RecursionError, LookupError, ValueError, TypeError):
             return False
 
-    def keeps_alive(self, replica: Replica, key: str) -> None:
+    def mark_lossy(self, replica: Replica, key: str) -> None:
         """Record that only this engine has the exact version of a value."""
         shared = "global" if replica.mirror.scope == "global" else "flow"
         scope: Any = "node" if replica.number in self._private else shared
-        self.border.keeps_alive(scope, key)
+        self.bridge.mark_lossy(scope, key)
 
     def contend(self, key: str) -> None:
         """Note that a large value keeps passing between Python and this engine."""
-        (self.border.isolate or self.border).replicas.contended.add(key)
+        (self.bridge.isolate or self.bridge).replicas.contended.add(key)
 
     def fetch_later(self) -> None:
         """Make sure that changes in place reach persistent stores without being asked for."""

@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.nodes.function._javascript.border import Border, border_of
+from vgd_kernel.nodes.function._javascript.analysis import without_comments
+from vgd_kernel.nodes.function._javascript.bridge import Bridge, bridge_of
 from vgd_kernel.nodes.function._javascript.isolate import JavaScriptFunction
-from vgd_kernel.nodes.function._javascript.needs import without_comments
 from vgd_kernel.nodes.function._javascript.operators import UNCERTAIN
 from vgd_kernel.nodes.function._javascript.translation import Body, Translation, translated
 
 if TYPE_CHECKING:
-    from vgd_kernel.nodes.function._javascript.companion import TwinOf
+    from vgd_kernel.nodes.function._javascript.sidecar import TwinOf
     from vgd_kernel.nodes.function.function import Function
 
 _CLOCKS = frozenset({"perf_hooks", "node:perf_hooks"})
@@ -24,7 +24,7 @@ _REACHES_MESSAGE = re.compile(
 )
 """Matches any way for JavaScript or Python code to access its message."""
 
-AWAY = 20
+FALLBACK_MESSAGES = 20
 """Number of messages that V8 handles after a fallback, before the translation is retried."""
 
 
@@ -59,8 +59,8 @@ def only_reads(config: Function) -> bool:
     """Return whether the code provably does not modify its message."""
     if _REACHES_MESSAGE.search(config.func) is None:
         return True
-    found = simple(config)
-    return found is not None and found.body.only_reads
+    translation = simple(config)
+    return translation is not None and translation.body.only_reads
 
 
 class SimpleFunction(JavaScriptFunction):
@@ -77,16 +77,16 @@ class SimpleFunction(JavaScriptFunction):
         self._config = config
         self._ctx = platform(ctx)
         self._is_loaded = False
-        self._away = 0
-        self._border = border_of(ctx)
-        reserved = self._border.lossy, self._border.replicas.contended
+        self._fallback_left = 0
+        self._bridge = bridge_of(ctx)
+        reserved = self._bridge.lossy, self._bridge.replicas.contended
         self._translated = simple.body.body(ctx, *reserved)
         self._body: Body | None = self._translated
         if simple.begin is not None:
             try:
                 simple.begin.body(ctx, *reserved)({})
             except UNCERTAIN:
-                self._leave()
+                self._fall_back()
             else:
                 self._config = config.model_copy(update={"initialize": ""})
         if not simple.body.is_whole:
@@ -97,29 +97,29 @@ class SimpleFunction(JavaScriptFunction):
             self._is_loaded = True
             super().__init__(self._config, self._ctx, twin_of=self._twin_of)
 
-    def _leave(self) -> None:
+    def _fall_back(self) -> None:
         """Fall back to V8."""
-        self._body, self._away = None, AWAY
+        self._body, self._fallback_left = None, FALLBACK_MESSAGES
         self._load()
 
-    def _inside(self, border: Border) -> bool:
-        if border is not self._border:
+    def _inside(self, bridge: Bridge) -> bool:
+        if bridge is not self._bridge:
             return False
         if self._body is not None:
-            self._leave()
-        return super()._inside(border)
+            self._fall_back()
+        return super()._inside(bridge)
 
     def receive(self, msg: Message) -> None:
         if self._body is None:
-            if self._away > 0 or self._twin or not self._rests():
-                self._away -= 1
+            if self._fallback_left > 0 or self._twin or not self._is_idle():
+                self._fallback_left -= 1
                 super().receive(msg)
                 return
             self._body = self._translated
         try:
             result = self._body(msg)
         except UNCERTAIN:
-            self._leave()
+            self._fall_back()
             super().receive(msg)
             return
         if result is msg:
@@ -135,7 +135,7 @@ class SimpleFunction(JavaScriptFunction):
         if id is None or id is UNDEFINED:
             id = self._ctx.new_id()
         for port in result if type(result) is list else (result,):
-            for made in port if type(port) is list else (port,):
-                if made is not None:
-                    made["_msgid"] = id
+            for output in port if type(port) is list else (port,):
+                if output is not None:
+                    output["_msgid"] = id
         self._ctx.emit(result)

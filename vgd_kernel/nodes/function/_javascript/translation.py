@@ -22,11 +22,11 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.context import Scope
 from vgd_kernel.model.js.values import whole
 from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.nodes.function._javascript.code import changes_globals
-from vgd_kernel.nodes.function._javascript.needs import (
+from vgd_kernel.nodes.function._javascript.analysis import (
     RESERVED_WORDS,
     names_without_declaration,
 )
+from vgd_kernel.nodes.function._javascript.code import changes_globals
 from vgd_kernel.nodes.function._javascript.operators import (
     CALLED,
     FUNCTIONS,
@@ -37,7 +37,7 @@ from vgd_kernel.nodes.function._javascript.operators import (
 
 Body = Callable[[Message], Any]
 
-_MOST_CHARACTERS = 4000
+_MAX_CHARACTERS = 4000
 _CERTAIN = re.compile(r"\b(?:get|true|get_node|get_flow|get_global|clock|Date_now_)\(")
 """Calls that never give up."""
 
@@ -106,7 +106,7 @@ ROOTS = frozenset({name.partition(".")[0] for name in FUNCTIONS} | set(CONTEXTS)
 
 _KEY = re.compile(r"[A-Za-z_]\w*\Z", re.ASCII)
 
-_MOST_LEVELS = 30
+_MAX_DEPTH = 30
 """Maximum expression depth. Handwritten code is shallower, and Python's compiler has limits."""
 
 
@@ -154,20 +154,20 @@ class _Line(NamedTuple):
     undoes: bool = False
 
 
-class _Statements:
+class _Translator:
     """A single-pass translator from tokens to Python. Raises `UnknownError` if unsupported.
 
     Attributes:
         scopes: The context stores that the body uses.
     """
 
-    def __init__(self, found: list[Token], clocks: Collection[str]) -> None:
+    def __init__(self, tokens: list[Token], clocks: Collection[str]) -> None:
         """``clocks`` are the variables that hold the ``perf_hooks`` module."""
         self.scopes: set[Scope] = set()
         self._keys: set[str] = set()
         self._reads: dict[str, None] = {}  # getter calls for the context values used so far
         self._clocks = clocks
-        self._tokens = found
+        self._tokens = tokens
         self._at = 0
         self._levels = 0
         self._temporaries = 0
@@ -188,8 +188,8 @@ class _Statements:
         """Return the source of ``make``."""
         while self._tokens[self._at].kind != "end":
             self._statement(" ")
-        given = "".join(f", get_{scope}, set_{scope}" for scope in sorted(self.scopes))
-        begin = [f"def make(lossy, contended{given}):", " def body(msg):", "  get = msg.get"]
+        parameters = "".join(f", get_{scope}, set_{scope}" for scope in sorted(self.scopes))
+        begin = [f"def make(lossy, contended{parameters}):", " def body(msg):", "  get = msg.get"]
         for key in sorted(self._keys):
             begin += [f"  if {key!r} in lossy or {key!r} in contended:", "   give_up()"]
         lines, end = self._needed(), [" return body"]
@@ -201,13 +201,13 @@ class _Statements:
 
     def _needed(self) -> list[_Line]:
         """Return the lines, omitting undo steps after which nothing can give up."""
-        found: list[_Line] = []
+        lines: list[_Line] = []
         gives_up = False
         for line in reversed(self._lines):
             if gives_up or not line.undoes:
-                found.append(line)
+                lines.append(line)
             gives_up = gives_up or line.gives_up
-        return found[::-1]
+        return lines[::-1]
 
     def _write(self, indent: str, *lines: str) -> None:
         for line in lines:
@@ -284,12 +284,12 @@ class _Statements:
             self._at += 1
 
     def _returned(self) -> str:
-        found = self._expression().code
-        if found in ("msg", "None"):
-            return found
-        is_new = parse_python(found, mode="eval").body.__class__ is ast.Dict
+        code = self._expression().code
+        if code in ("msg", "None"):
+            return code
+        is_new = parse_python(code, mode="eval").body.__class__ is ast.Dict
         self._returns_new = self._returns_new and is_new
-        return f"returned({found})"
+        return f"returned({code})"
 
     def _delete(self, indent: str) -> None:
         self._expect("msg")
@@ -425,12 +425,12 @@ class _Statements:
     def _binary(self, level: int) -> Value:
         if level == len(_LEVELS):
             return self._unary()
-        found = self._binary(level + 1)
+        value = self._binary(level + 1)
         while sign := self._next(*_LEVELS[level]):
-            left, right = found.plain(), self._binary(level + 1).plain()
+            left, right = value.plain(), self._binary(level + 1).plain()
             if sign in OPERATIONS:
                 code = OPERATIONS[sign].format(left, right)
-                found = Value(code, is_bool=sign not in _ARITHMETIC)
+                value = Value(code, is_bool=sign not in _ARITHMETIC)
                 continue
             self._temporaries += 1
             known = f"t{self._temporaries}"
@@ -438,50 +438,50 @@ class _Statements:
             if sign == "??":
                 test = f"is_given({known} := {left})"
             first, second = (right, known) if sign == "&&" else (known, right)
-            found = Value(f"({first} if {test} else {second})")
-        return found
+            value = Value(f"({first} if {test} else {second})")
+        return value
 
     def _unary(self) -> Value:
         self._levels += 1
-        if self._levels > _MOST_LEVELS:
+        if self._levels > _MAX_DEPTH:
             raise UnknownError
         sign = self._next(*_SIGNS)
-        found = Value(_SIGNS[sign].format(self._unary().plain())) if sign else self._postfix()
+        value = Value(_SIGNS[sign].format(self._unary().plain())) if sign else self._postfix()
         self._levels -= 1
-        return found
+        return value
 
     def _postfix(self) -> Value:
-        found = self._primary()
+        value = self._primary()
         while self._follows(".", "["):
-            holder = found.plain()
+            holder = value.plain()
             if self._follows("[") and self._tokens[self._at + 1].kind != "text":
                 self._expect("[")
-                found = Value(f"element({holder}, number({self._value()}))")
+                value = Value(f"element({holder}, number({self._value()}))")
                 self._expect("]")
             elif self._tokens[self._at + 2].text == "(":
                 self._expect(".")
-                found = self._called(METHODS, self._take("name"), holder)
+                value = self._called(METHODS, self._take("name"), holder)
             else:
-                found = Value(f"member({holder}, {self._name_of_property()!r})")
-        return found
+                value = Value(f"member({holder}, {self._name_of_property()!r})")
+        return value
 
-    def _called(self, table: dict[str, Callee], name: str, *given: str) -> Value:
+    def _called(self, table: dict[str, Callee], name: str, *receiver: str) -> Value:
         """Translate a call to a supported built-in."""
         callee = table.get(name)
         arguments = self._arguments()
         if callee is None or not callee.least <= len(arguments) <= callee.most:
             raise UnknownError
-        return Value(f"{callee.name(name)}({', '.join([*given, *arguments])})")
+        return Value(f"{callee.name(name)}({', '.join([*receiver, *arguments])})")
 
     def _arguments(self) -> list[str]:
         self._expect("(")
-        found: list[str] = []
+        arguments: list[str] = []
         while not self._next(")"):
-            found.append(self._value())
+            arguments.append(self._value())
             if not self._next(","):
                 self._expect(")")
                 break
-        return found
+        return arguments
 
     def _primary(self) -> Value:
         token = self._tokens[self._at]
@@ -492,9 +492,9 @@ class _Statements:
             case "text", text:
                 return Value(repr(text))
             case "sign", "(":
-                found = self._expression()
+                value = self._expression()
                 self._expect(")")
-                return found
+                return value
             case "sign", "[":
                 return self._list()
             case "sign", "{":
@@ -600,20 +600,20 @@ def translated(source: str, clocks: frozenset[str] = frozenset()) -> Translation
         source: The body.
         clocks: The variables that hold the ``perf_hooks`` module.
     """
-    found = tokens(source) if len(source) <= _MOST_CHARACTERS else None
-    signs = {token.text for token in found or () if token.kind == "sign"}
-    if found is None or ("??" in signs and not signs.isdisjoint(("||", "&&"))):
+    parsed = tokens(source) if len(source) <= _MAX_CHARACTERS else None
+    signs = {token.text for token in parsed or () if token.kind == "sign"}
+    if parsed is None or ("??" in signs and not signs.isdisjoint(("||", "&&"))):
         return None
-    made: dict[str, Any] = {}
-    statements = _Statements(found, clocks)
+    namespace: dict[str, Any] = {}
+    statements = _Translator(parsed, clocks)
     try:
-        exec(statements.source(), _NAMES, made)  # noqa: S102 - generated code
+        exec(statements.source(), _NAMES, namespace)  # noqa: S102 - generated code
     except (UnknownError, SyntaxError, RecursionError, MemoryError):
         return None  # the last three: Python's compiler has limits
     if not statements.is_whole and _reaches_far(source, clocks):
         return None
     scopes = tuple(sorted(statements.scopes))
-    return Translation(made["make"], scopes, statements.is_whole, statements.only_reads)
+    return Translation(namespace["make"], scopes, statements.is_whole, statements.only_reads)
 
 
 def _reaches_far(source: str, clocks: frozenset[str]) -> bool:
@@ -649,9 +649,9 @@ def tokens(source: str) -> list[Token] | None:
     >>> [token.text for token in tokens("msg.a = 'b' // why") or ()]
     ['msg', '.', 'a', '=', 'b', '']
     """
-    found: list[Token] = []
+    parsed: list[Token] = []
     at = 0
-    while not found or found[-1].kind != "end":
+    while not parsed or parsed[-1].kind != "end":
         match = _TOKEN.match(source, at)
         if match is None:
             return None
@@ -659,9 +659,9 @@ def tokens(source: str) -> list[Token] | None:
         text = match[kind]
         if kind == "text":
             text = _ESCAPED.sub(lambda escape: _ESCAPES.get(escape[1], escape[1]), text[1:-1])
-        found.append(Token(kind, text, "\n" in match["gap"] or "\r" in match["gap"]))
+        parsed.append(Token(kind, text, "\n" in match["gap"] or "\r" in match["gap"]))
         at = match.end()
-    return found
+    return parsed
 
 
 class UnknownError(Exception):

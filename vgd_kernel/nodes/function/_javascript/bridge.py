@@ -37,7 +37,7 @@ from vgd_kernel.model.js.values import number_text, to_milliseconds, whole
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.values.table_values import native_value
-from vgd_kernel.nodes.function._javascript.needs import MessageUse
+from vgd_kernel.nodes.function._javascript.analysis import MessageUse
 from vgd_kernel.nodes.function._javascript.replicas import Replicas
 from vgd_kernel.system.clock import utc_datetime
 
@@ -54,7 +54,7 @@ class _RequestPart(dict[str, Any]):
     """The changed properties of a partially sent request."""
 
 
-class Border:
+class Bridge:
     """Packs and unpacks values for one engine, and holds the objects that cannot be serialized.
 
     All bridges share the open requests, because one node may receive a request and another answer
@@ -80,14 +80,14 @@ class Border:
 
     def __init__(self) -> None:
         self.lent: WeakSet[Lent] = WeakSet()
-        self.let_go: list[int] = []
+        self.released: list[int] = []
         self.lossy: set[str] = set()
-        self.companion: Border | None = None
-        self.companion_keys: set[tuple[Scope, str]] = set()
-        self.met_companion = False
-        self.isolate: Border | None = None
-        self._kept: dict[int, Any] = {}
-        self.wholes: dict[int, Message] = {}
+        self.companion: Bridge | None = None
+        self.sidecar_keys: set[tuple[Scope, str]] = set()
+        self.met_sidecar = False
+        self.isolate: Bridge | None = None
+        self._handles: dict[int, Any] = {}
+        self.originals: dict[int, Message] = {}
         self.replicas = Replicas(self)
         self.is_busy = False
         self._next = 0
@@ -99,26 +99,26 @@ class Border:
 
     def send_merged(self, triples: list[Any], send: Callable[[Message], None]) -> None:
         """Merge and send partial messages, given as a flat list of (number, changed, deleted)."""
-        wholes, each = self.wholes, iter(triples)
-        for number, changed, gone in zip(each, each, each, strict=True):
-            whole = wholes[number]
-            if gone or "req" in changed:
-                merged(whole, changed, gone)
+        originals, each = self.originals, iter(triples)
+        for number, changed, deleted in zip(each, each, each, strict=True):
+            original = originals[number]
+            if deleted or "req" in changed:
+                merged(original, changed, deleted)
             else:
-                whole.update(changed)
-            send(whole)
+                original.update(changed)
+            send(original)
 
-    def pack(self, given: dict[str, Any], msgs: Sequence[Any] = ()) -> bytes:
+    def pack(self, fields: dict[str, Any], msgs: Sequence[Any] = ()) -> bytes:
         """Return a request as JSON, with the messages under ``msgs``."""
-        if are_trees(msgs) and (_few(given) or _simple(given, {})):
+        if are_trees(msgs) and (_all_plain(fields) or _simple(fields, {})):
             with suppress(OverflowError, UnicodeEncodeError, TypeError, ValueError):
-                beside, text = msgspec.json.encode(given), msgspec.json.encode(msgs)
+                beside, text = msgspec.json.encode(fields), msgspec.json.encode(msgs)
                 if not msgs and _MARK_BYTES not in beside:
                     return beside
                 if _MARK_BYTES not in text and (b"null" not in text or _no_float(msgs)):
-                    return beside[:-1] + (b',"msgs":' if given else b'"msgs":') + text + b"}"
+                    return beside[:-1] + (b',"msgs":' if fields else b'"msgs":') + text + b"}"
         counts: dict[int, int] = {}
-        value = {**given, "msgs": msgs} if msgs else given
+        value = {**fields, "msgs": msgs} if msgs else fields
         packed = value if _simple(value, counts) else self._packed(value, counts, {})
         return _json(packed)
 
@@ -127,21 +127,21 @@ class Border:
         return _json(value if _simple(value, counts) else self._packed(value, counts, {}))
 
     def pack_parts(
-        self, use: MessageUse, msgs: Sequence[Message], wholes: Mapping[int, Message]
+        self, use: MessageUse, msgs: Sequence[Message], originals: Mapping[int, Message]
     ) -> bytes | None:
         """Return the used properties of messages as JSON, or None if they must be sent in full.
 
         Args:
             use: How the code uses the messages.
             msgs: The messages.
-            wholes: The same messages by number, which identifies their changes later.
+            originals: The same messages by number, which identifies their changes later.
         """
         names, narrow = use.names, False
         parts = [{key: value for key, value in msg.items() if key in names} for msg in msgs]
         if use.request and all(type(part.get("req")) is HttpRequest for part in parts):
-            narrow, wanted = True, use.request
+            narrow, used_keys = True, use.request
             for part in parts:
-                part["req"] = {k: v for k, v in part["req"].items() if k in wanted}
+                part["req"] = {k: v for k, v in part["req"].items() if k in used_keys}
         elif "req" in msgs[0] and "req" not in names and "req" not in use.written:
             sources = list(map(_payload_source, parts, msgs))
             if narrow := all(sources):
@@ -160,7 +160,7 @@ class Border:
             counts: dict[int, int] = {}
             packed = parts if _simple(parts, counts) else self._packed(parts, counts, {})
             text = _json(packed)
-        self.wholes.update(wholes)
+        self.originals.update(originals)
         return (b'"narrow":%s' if narrow else b'"parts":%s') % text
 
     def _packed(self, value: Any, counts: Mapping[int, int], ids: dict[int, int]) -> Any:
@@ -187,7 +187,7 @@ class Border:
             return {"$vgd": "q", "i": id(value), "v": items}
         lent = value.lent if isinstance(value, ObjectValue) else value
         if isinstance(lent, Lent) and lent not in self.lent:
-            self.met_companion |= self.companion is not None and lent in self.companion.lent
+            self.met_sidecar |= self.companion is not None and lent in self.companion.lent
             if lent is value or value.is_whole:
                 return {"$vgd": "x" if callable(value) else "h", "v": self._keep(value)}
         elif isinstance(value, Lent):
@@ -221,7 +221,7 @@ class Border:
     def _keep(self, value: Any) -> int:
         """Return a handle for an object. HTTP responses are held only until they are sent."""
         if not isinstance(value, HttpResponse):
-            self._kept[id(value)] = value
+            self._handles[id(value)] = value
             return id(value)
         number = self._numbers.get(value)
         if number is None:
@@ -262,7 +262,7 @@ class Border:
                 return whole(float(value["v"].replace("Infinity", "inf")))
             case "h":
                 number = value["v"]
-                return self._kept.get(number) if number >= 0 else self._responses.get(number)
+                return self._handles.get(number) if number >= 0 else self._responses.get(number)
             case "u":
                 return UNDEFINED
             case "e":
@@ -272,7 +272,9 @@ class Border:
             case "p":
                 return _RequestPart(self._revived(value["v"], known))
             case "m":
-                return merged(self.wholes[value["i"]], self._revived(value["v"], known), value["x"])
+                return merged(
+                    self.originals[value["i"]], self._revived(value["v"], known), value["x"]
+                )
             case "i":
                 return BigInt(value["v"])
             case "l":
@@ -292,17 +294,17 @@ class Border:
 
     def borrow(self, kind: type[Lent], number: int, text: str = "") -> Lent:
         """Return a proxy for an object that stays in the engine."""
-        lent = kind(number, self.let_go.append, text)
+        lent = kind(number, self.released.append, text)
         self.lent.add(lent)
         return lent
 
-    def keeps_alive(self, scope: Scope, key: str) -> None:
+    def mark_lossy(self, scope: Scope, key: str) -> None:
         """Record that only the engine has the exact version of a context value."""
         if self.isolate is None:
             self.lossy.add(key)
         elif scope != "node":
             self.isolate.lossy.add(key)
-            self.isolate.companion_keys.add((scope, key))
+            self.isolate.sidecar_keys.add((scope, key))
 
 
 def _payload_source(part: Message, msg: Message) -> dict[str, Any]:
@@ -336,11 +338,11 @@ def merged(whole: Message, changed: dict[str, Any], gone: Sequence[str] | Litera
     if type(changed.get("req")) is _RequestPart:
         request = whole["req"]
         for key, value in changed.pop("req").items():
-            there = request.get(key)
-            if isinstance(there, dict) and isinstance(value, dict):
-                there.clear()
-                there.update(value)
-                changed |= {name: there for name, held in changed.items() if held is value}
+            current = request.get(key)
+            if isinstance(current, dict) and isinstance(value, dict):
+                current.clear()
+                current.update(value)
+                changed |= {name: current for name, held in changed.items() if held is value}
             else:
                 request[key] = value
     whole.update(changed)
@@ -349,9 +351,9 @@ def merged(whole: Message, changed: dict[str, Any], gone: Sequence[str] | Litera
     return whole
 
 
-def _few(given: dict[str, Any]) -> bool:
+def _all_plain(fields: dict[str, Any]) -> bool:
     """Return whether all values are strings, integers or booleans, which is the usual case."""
-    return _PLAIN.issuperset(map(type, given.values()))
+    return _PLAIN.issuperset(map(type, fields.values()))
 
 
 def _no_float(value: Any) -> bool:
@@ -392,13 +394,13 @@ def _simple(value: Any, counts: dict[int, int]) -> bool:
     return simple
 
 
-_BORDERS: WeakValueDictionary[str, Border] = WeakValueDictionary()
+_BRIDGES: WeakValueDictionary[str, Bridge] = WeakValueDictionary()
 
 
-def border_of(ctx: Context) -> Border:
+def bridge_of(ctx: Context) -> Bridge:
     """Return the bridge to the isolate that all functions of a run share."""
     run_id = platform(ctx).run_id
-    return _BORDERS.get(run_id) or _BORDERS.setdefault(run_id, Border())
+    return _BRIDGES.get(run_id) or _BRIDGES.setdefault(run_id, Bridge())
 
 
 # Maps, Sets, class instances and other special objects.
@@ -434,35 +436,35 @@ def packed_object(
 
 
 def revived_object(
-    given: dict[str, Any], known: dict[int, Any], revive: Cross, borrow: Callable[[int], Lent]
+    packed: dict[str, Any], known: dict[int, Any], revive: Cross, borrow: Callable[[int], Lent]
 ) -> ObjectValue:
     """Rebuild a special object from its serialized form.
 
     Args:
-        given: The serialized form.
+        packed: The serialized form.
         known: Shared objects, by number.
         revive: Rebuilds its contents.
         borrow: Returns the proxy for a handle.
     """
-    lent = borrow(given["i"]) if "i" in given else None
-    whole = bool(given.get("w"))
-    made = ObjectValue(given["k"], name=given.get("c", ""), lent=lent, is_whole=whole)
-    if "n" in given:
-        known[given["n"]] = made
-    held = revive(given.get("h", []))
-    if made.is_array:
-        made.update((str(index), item) for index, item in enumerate(held))
+    lent = borrow(packed["i"]) if "i" in packed else None
+    whole = bool(packed.get("w"))
+    value = ObjectValue(packed["k"], name=packed.get("c", ""), lent=lent, is_whole=whole)
+    if "n" in packed:
+        known[packed["n"]] = value
+    held = revive(packed.get("h", []))
+    if value.is_array:
+        value.update((str(index), item) for index, item in enumerate(held))
     else:
-        made.held = held
-    made.update(revive(given.get("v", {})))
-    return made
+        value.held = held
+    value.update(revive(packed.get("v", {})))
+    return value
 
 
 # Aliasing checks: JSON would duplicate an object that is referenced twice.
 
 
 def are_held_twice(
-    parts: Sequence[Any], wholes: Sequence[Mapping[str, Any]], *, narrow: bool = False
+    parts: Sequence[Any], originals: Sequence[Mapping[str, Any]], *, narrow: bool = False
 ) -> bool:
     """Return whether the sent and unsent properties of messages share a container.
 
@@ -472,18 +474,18 @@ def are_held_twice(
     for part in parts:
         for key, value in part.items():
             if type(value) not in LEAVES and not (narrow and key == "req"):
-                _note(value, inside)
+                _collect_ids(value, inside)
     if not inside:
         return False
     outside: set[int] = set()
-    for part, message in zip(parts, wholes, strict=True):
+    for part, message in zip(parts, originals, strict=True):
         for key, value in message.items():
             if type(value) not in LEAVES and key not in part:
-                _note(value, outside)
+                _collect_ids(value, outside)
     return not inside.isdisjoint(outside)
 
 
-def _note(value: Any, seen: set[int]) -> None:
+def _collect_ids(value: Any, seen: set[int]) -> None:
     """Add the ids of a container and of those in it."""
     if isinstance(value, (dict, list, tuple)) and id(value) not in seen:
         seen.add(id(value))
@@ -491,7 +493,7 @@ def _note(value: Any, seen: set[int]) -> None:
         if not LEAVES.issuperset(map(type, items)):
             for item in items:
                 if type(item) not in LEAVES:
-                    _note(item, seen)
+                    _collect_ids(item, seen)
 
 
 def are_trees(msgs: Sequence[Any]) -> bool:

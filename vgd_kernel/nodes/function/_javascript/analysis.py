@@ -94,7 +94,7 @@ class Needs:
             if not uses:
                 continue
             quoted = re.findall(rf"{name}\s*\.\s*[gs]et\s*\(\s*{_KEY}", source)
-            named = {found[1] for found in quoted}
+            named = {groups[1] for groups in quoted}
             self.scopes[scope] = named if len(quoted) == uses else None
         if re.search(r"\bcontext\s*\[|\beval\b", source):  # it may compute the name of a scope
             self.scopes = dict.fromkeys(_SCOPES)
@@ -116,8 +116,8 @@ class Needs:
         if "global" not in self.scopes:
             return {}
         keys = self.scopes["global"]
-        given = ctx.context("global").seed
-        return {key: value for key, value in given.items() if keys is None or key in keys}
+        defaults = ctx.context("global").seed
+        return {key: value for key, value in defaults.items() if keys is None or key in keys}
 
     def places(self) -> Iterator[tuple[Scope, int, set[str] | None]]:
         """Yield each scope, how many flows above it the values are, and their keys."""
@@ -227,23 +227,23 @@ def use_of_msg(source: str) -> MessageUse | None:
         before = source[max(0, place.start() - 80) : place.start()]
         if before.endswith(".") and not before.endswith(".."):
             continue  # a property of something else
-        found = _NAME.match(source, place.end())
-        if found is None:
+        access = _NAME.match(source, place.end())
+        if access is None:
             alone = _RETURN.search(before) and _RETURNED.match(source, place.end())
             listed = _LISTED.search(before) and _LIST_ENDS.match(source, place.end())
             if not (alone or listed):
                 return None
             returned = True
             continue
-        name = found[1] or found[3]
-        if name in _INHERITED or _CALLED.match(source, found.end()):
+        name = access[1] or access[3]
+        if name in _INHERITED or _CALLED.match(source, access.end()):
             return None
-        if not _only_read(before, source, found.end()):
+        if not _only_read(before, source, access.end()):
             written.add(name)
-        if before.rstrip().endswith(_SET_BEFORE) or not _SET.match(source, found.end()):
+        if before.rstrip().endswith(_SET_BEFORE) or not _SET.match(source, access.end()):
             names.add(name)
         if name == "req" and request is not None:
-            below = _below(before, source, found.end())
+            below = _below(before, source, access.end())
             request = None if below is None else request | {below}
     if returned and _FUNCTIONS.search(source):
         return None
@@ -255,11 +255,11 @@ def use_of_msg(source: str) -> MessageUse | None:
 
 def _below(before: str, source: str, end: int) -> str | None:
     """Return the single nested property that an occurrence reads, or None if it may do more."""
-    found = _NAME.match(source, end)
-    if found is None or _CALLED.match(source, found.end()):
+    access = _NAME.match(source, end)
+    if access is None or _CALLED.match(source, access.end()):
         return None
-    read = _only_read(before, source, found.end())
-    return (found[1] or found[3]) if read else None
+    read = _only_read(before, source, access.end())
+    return (access[1] or access[3]) if read else None
 
 
 def _only_read(before: str, source: str, end: int) -> bool:

@@ -23,16 +23,16 @@ from vgd_kernel.model.js.sidecar import CompanionEndedError, Sidecar, Sidecars
 from vgd_kernel.model.python.code_analysis import quoted_paths
 from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of
 from vgd_kernel.model.services import FlowLimits, JavaScript, JavaScriptFactory, limits_of
-from vgd_kernel.nodes.function._javascript.border import Border, border_of
-from vgd_kernel.nodes.function._javascript.code import LOAD_S, faults
+from vgd_kernel.nodes.function._javascript.analysis import undeclared_names, without_comments
+from vgd_kernel.nodes.function._javascript.bridge import Bridge, bridge_of
+from vgd_kernel.nodes.function._javascript.code import LOAD_S, syntax_errors
 from vgd_kernel.nodes.function._javascript.host import Answers
-from vgd_kernel.nodes.function._javascript.isolate import RUNNING, JavaScriptFunction, carry_out
-from vgd_kernel.nodes.function._javascript.needs import undeclared_names, without_comments
+from vgd_kernel.nodes.function._javascript.isolate import RUNNING, JavaScriptFunction, apply_effects
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.function.function import Function
 
-MOST_AT_ONCE = 256
+MAX_BATCH = 256
 """Messages per call: enough to amortize its 60 us. All of them fail if the process exits."""
 
 
@@ -51,7 +51,7 @@ def code_limits(ctx: Context, code: str = "") -> FlowLimits:
     )
 
 
-class Shared:
+class SharedSidecar:
     """A run's Node.js sidecar and the functions that share it.
 
     Attributes:
@@ -61,51 +61,51 @@ class Shared:
         watcher: The function that keeps the run busy until the process is idle.
     """
 
-    border_type = Border
+    border_type = Bridge
     engine: Sidecar
 
-    def __init__(self, isolate_border: Border) -> None:
-        self.isolate_border = isolate_border
-        self.functions: list[CompanionFunction] = []
-        self.caller: CompanionFunction | None = None
-        self.senders: set[CompanionFunction] = set()
-        self.watcher: CompanionFunction | None = None
-        self._new_border()
+    def __init__(self, isolate_bridge: Bridge) -> None:
+        self.isolate_bridge = isolate_bridge
+        self.functions: list[SidecarFunction] = []
+        self.caller: SidecarFunction | None = None
+        self.senders: set[SidecarFunction] = set()
+        self.watcher: SidecarFunction | None = None
+        self._new_bridge()
 
-    def _new_border(self) -> None:
-        self.border = self.isolate_border.companion = self.border_type()
-        self.border.isolate = self.isolate_border
+    def _new_bridge(self) -> None:
+        self.bridge = self.isolate_bridge.companion = self.border_type()
+        self.bridge.isolate = self.isolate_bridge
 
     def on_effects(self, text: bytes) -> None:
-        carry_out(self.border, text)
+        apply_effects(self.bridge, text)
 
     def on_output(self, line: str) -> None:
         if self.functions:
             self.functions[-1]._ctx.log(line)
 
     def on_end(self, reason: str, pause_s: float) -> None:
-        self.border.replicas.close()
-        self._new_border()
+        self.bridge.replicas.close()
+        self._new_bridge()
         for function in self.functions:
             function.restart(reason, pause_s)
         self.caller = None
 
     def in_isolate(self, **request: Any) -> Any:
         """Send a request to the run's isolate. Return None if it has no functions."""
-        border = self.isolate_border
-        host = next((each for each in RUNNING.values() if each._border is border), None)
+        bridge = self.isolate_bridge
+        host = next((each for each in RUNNING.values() if each._bridge is bridge), None)
         if host is None:
             return None
-        outcome = border.unpack(host._isolate.enter(border.pack(request)))
+        outcome = bridge.unpack(host._isolate.enter(bridge.pack(request)))
         if "error" in outcome:
             raise ExpressionError(outcome["error"])
         return outcome.get("value")
 
 
-class CompanionFunction(JavaScriptFunction):
+class SidecarFunction(JavaScriptFunction):
     """A function node that runs in the Node.js sidecar."""
 
-    _most_at_once = MOST_AT_ONCE
+    _max_batch = MAX_BATCH
     _asks_for_contexts = True
 
     def __init__(self, config: Function, ctx: Context, handler: Receive | None = None) -> None:
@@ -115,22 +115,22 @@ class CompanionFunction(JavaScriptFunction):
             ExpressionError: The code does not parse, or a module did not load.
             PlatformError: There is no Node.js.
         """
-        for _, error in faults(config, ctx.service(JavaScriptFactory)):  # type: ignore[type-abstract]  # by protocol
+        for _, error in syntax_errors(config, ctx.service(JavaScriptFactory)):  # type: ignore[type-abstract]  # by protocol
             raise error
         super().__init__(config, ctx, handler)
 
-    def _engine(self) -> tuple[JavaScript, Border]:
+    def _engine(self) -> tuple[JavaScript, Bridge]:
         ctx = self._ctx
         if ctx.run_id not in _SHARED:
-            companions: Sidecars = engine_for(ctx.service, Sidecars)
-            shared = Shared(border_of(ctx))
+            sidecars: Sidecars = engine_for(ctx.service, Sidecars)
+            shared = SharedSidecar(bridge_of(ctx))
             limits = code_limits(ctx, self._config.func + self._config.initialize)
-            shared.engine = companions.companion(limits, ctx.process_environment, shared)
+            shared.engine = sidecars.companion(limits, ctx.process_environment, shared)
             _SHARED[ctx.run_id] = shared
         self._shared = _SHARED[ctx.run_id]
         self._shared.functions.append(self)
         self._ahead = None
-        return self._shared.engine, self._shared.border
+        return self._shared.engine, self._shared.bridge
 
     def _define(self) -> None:
         modules = [library.module for library in self._config.libs]
@@ -141,18 +141,18 @@ class CompanionFunction(JavaScriptFunction):
         shared = self._shared
 
         def call(function: Any, arguments: list[Any]) -> Any:
-            if function not in shared.isolate_border.lent:
+            if function not in shared.isolate_bridge.lent:
                 raise ExpressionError("This function belongs to a process that cannot be called")
             return shared.in_isolate(call=function, args=arguments)
 
-        changes = shared.border.replicas.take
+        changes = shared.bridge.replicas.take
         return {**super()._answers(), "changes": changes, "contexts": _contexts, "call": call}
 
     def context_updates(self) -> str:
         """Return the pending updates to the context values that the code may read."""
         if self._contexts is not None:
             self._contexts.refresh(self._key)
-        replicas = self._border.replicas
+        replicas = self._bridge.replicas
         updates, replicas.outbox = replicas.updates(), []
         return updates
 
@@ -172,7 +172,7 @@ class CompanionFunction(JavaScriptFunction):
             pass  # `restart` has reported it
         shared.caller = None
         shared.senders.add(self)
-        if not self._border.is_busy:
+        if not self._bridge.is_busy:
             for function in shared.senders:
                 if not function._keeps:
                     function._tokens = {}
@@ -191,7 +191,7 @@ class CompanionFunction(JavaScriptFunction):
     def restart(self, reason: str, pause_s: float) -> None:
         """Fail the messages that were in the exited process, and restart."""
         ctx, was_defined, self._is_defined = self._ctx, self._is_defined, False
-        self._border, self._contexts = self._shared.border, None
+        self._bridge, self._contexts = self._shared.bridge, None
         if not was_defined:
             return
         lost, self._tokens = list(self._tokens.values()), {}
@@ -201,12 +201,12 @@ class CompanionFunction(JavaScriptFunction):
         for msg in lost:
             ctx.error(self._loss(reason, sequel), msg)
         if not lost and not is_start_fatal:
-            self._tell_idle_loss(self._loss(reason, sequel))
+            self._report_idle_loss(self._loss(reason, sequel))
         while self._timers:
             self._timers.popitem()[1].cancel()
         for key in tuple(self._awaited):
             self._settle(key)
-        self._tell_again()
+        self._resend_state()
         self._known = None
         if is_start_fatal:  # it would crash the next process too
             self._last_error = f"Node.js {reason}"
@@ -220,7 +220,7 @@ class CompanionFunction(JavaScriptFunction):
     def _loss(self, reason: str, sequel: str) -> FlowError:
         return CompanionEndedError(f"Node.js {reason}{sequel}")
 
-    def _tell_idle_loss(self, error: FlowError) -> None:
+    def _report_idle_loss(self, error: FlowError) -> None:
         self._ctx.log(str(error), level="warn")
 
     def _start_again(self) -> None:
@@ -244,7 +244,7 @@ class CompanionFunction(JavaScriptFunction):
         shared.functions.remove(self)
         if shared.watcher is self:  # its task may have been cancelled before it began
             shared.watcher = None
-        if not shared.functions and shared.border.replicas.has_live_values():
+        if not shared.functions and shared.bridge.replicas.has_live_values():
             self._ctx.at_run_end(self._leave_engine)
             return None
         return self._leave_engine()
@@ -254,9 +254,9 @@ class CompanionFunction(JavaScriptFunction):
         if shared.functions or _SHARED.get(self._ctx.run_id) is not shared:
             return None
         del _SHARED[self._ctx.run_id]
-        shared.border.replicas.close()
-        shared.isolate_border.companion = None
-        shared.isolate_border.companion_keys.clear()
+        shared.bridge.replicas.close()
+        shared.isolate_bridge.companion = None
+        shared.isolate_bridge.sidecar_keys.clear()
         return shared.engine.stop()
 
 
@@ -264,7 +264,7 @@ def _contexts(key: str) -> str:
     return RUNNING[key].context_updates() if key in RUNNING else "[]"
 
 
-def twin_of(function: JavaScriptFunction) -> CompanionFunction:
+def twin_of(function: JavaScriptFunction) -> SidecarFunction:
     """Return a sidecar function that takes over the messages of an isolate function.
 
     The On Start code has already run. It runs again only if it sets variables for the body.
@@ -274,10 +274,10 @@ def twin_of(function: JavaScriptFunction) -> CompanionFunction:
     is_needed = not variables.isdisjoint(re.findall(r"[\w$]+", config.func))
     codes = {"initialize": config.initialize if is_needed else "", "finalize": ""}
     copy = config.model_copy(update=codes)
-    return CompanionFunction(copy, function._ctx, function._handler)
+    return SidecarFunction(copy, function._ctx, function._handler)
 
 
-TwinOf = Callable[[JavaScriptFunction], CompanionFunction]
+TwinOf = Callable[[JavaScriptFunction], SidecarFunction]
 
-_SHARED: dict[str, Shared] = {}
+_SHARED: dict[str, SharedSidecar] = {}
 """Sidecars by run ID."""

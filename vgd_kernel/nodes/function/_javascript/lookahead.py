@@ -19,26 +19,26 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from vgd_kernel.model import Message
-from vgd_kernel.nodes.function._javascript.border import are_held_twice, are_trees
-from vgd_kernel.nodes.function._javascript.code import changes_globals, may_wait
-from vgd_kernel.nodes.function._javascript.needs import (
+from vgd_kernel.nodes.function._javascript.analysis import (
     undeclared_names,
     use_of_msg,
     without_comments,
 )
+from vgd_kernel.nodes.function._javascript.bridge import are_held_twice, are_trees
+from vgd_kernel.nodes.function._javascript.code import changes_globals, may_wait
 
 if TYPE_CHECKING:
-    from vgd_kernel.nodes.function._javascript.needs import MessageUse
+    from vgd_kernel.nodes.function._javascript.analysis import MessageUse
     from vgd_kernel.nodes.function.function import Function
 
 
-MOST = 256
+MAX_BATCH = 256
 """Maximum number of messages in one speculative call."""
 
-MOST_WITH_CLOCK = 32
+MAX_BATCH_WITH_CLOCK = 32
 """The limit for code that reads the clock: few larger batches finish within a millisecond."""
 
-FEWEST = 4
+MIN_BATCH = 4
 """Smallest batch that is worth running speculatively."""
 
 _SEES_MORE = re.compile(
@@ -51,11 +51,11 @@ _ACTS = re.compile(
 )
 """Matches code that has side effects, or may return several messages for one output."""
 
-_text = msgspec.json.Encoder().encode
-_pieces = msgspec.json.Decoder(list[msgspec.Raw]).decode
+_encode = msgspec.json.Encoder().encode
+_decode_list = msgspec.json.Decoder(list[msgspec.Raw]).decode
 
 
-def ahead_of(config: Function, source: str, use: MessageUse | None) -> Ahead | None:
+def lookahead_for(config: Function, source: str, use: MessageUse | None) -> Lookahead | None:
     """Return a lookahead for the code, or None if the code could observe when it runs.
 
     Args:
@@ -69,7 +69,7 @@ def ahead_of(config: Function, source: str, use: MessageUse | None) -> Ahead | N
         return None
     if _SEES_MORE.search(source) or changes_globals(source):
         return None
-    return Ahead(use.names, sees_clock=_SEES_CLOCK.search(source) is not None)
+    return Lookahead(use.names, sees_clock=_SEES_CLOCK.search(source) is not None)
 
 
 def sees_only_message(config: Function) -> bool:
@@ -77,10 +77,10 @@ def sees_only_message(config: Function) -> bool:
     source = without_comments(config.func)
     if _ACTS.search(source) or may_wait(config, in_nodejs=False):
         return False
-    return ahead_of(config, source, use_of_msg(config.func)) is not None
+    return lookahead_for(config, source, use_of_msg(config.func)) is not None
 
 
-class Ahead:
+class Lookahead:
     """Precomputed effects of one function's upcoming messages.
 
     Attributes:
@@ -91,7 +91,7 @@ class Ahead:
         """``names`` are the message properties that the code may read."""
         self._names = names
         self._sees_clock = sees_clock
-        self.most = MOST_WITH_CLOCK if sees_clock else MOST
+        self.limit = MAX_BATCH_WITH_CLOCK if sees_clock else MAX_BATCH
         self._known: deque[tuple[Message, bytes, int, msgspec.Raw]] = deque()
         self._texts: list[bytes] = []
         self._ms = 0
@@ -103,7 +103,7 @@ class Ahead:
         expected, seen, number, effects = self._known.popleft()
         if expected is msg and (not self._sees_clock or self._ms == _now_ms()):
             with suppress(TypeError, OverflowError, UnicodeEncodeError, ValueError):
-                if _text(self._part(msg)) == seen:
+                if _encode(self._part(msg)) == seen:
                     return number, bytes(effects)
         self._known.clear()
         return None
@@ -116,7 +116,7 @@ class Ahead:
         if not are_trees(parts) or are_held_twice(parts, msgs):
             return None
         with suppress(OverflowError, UnicodeEncodeError, ValueError):
-            self._texts = list(map(_text, parts))
+            self._texts = list(map(_encode, parts))
             text = b"[%s]" % b",".join(self._texts)
             return None if b"null" in text or b'"$vgd"' in text else text
         return None
@@ -124,11 +124,13 @@ class Ahead:
     def run(self, msgs: Sequence[Message], first: int, enter: Callable[[], bytes]) -> None:
         """Run the messages that `text_of` encoded, numbered from ``first``; cache the effects."""
         began_ms = _now_ms()
-        found = _pieces(enter())
+        effects = _decode_list(enter())
         self._ms = _now_ms()
         if not self._sees_clock or began_ms == self._ms:
-            each = zip(msgs, self._texts, range(first, first + len(found)), found, strict=False)
-            self._known.extend(each)
+            entries = zip(
+                msgs, self._texts, range(first, first + len(effects)), effects, strict=False
+            )
+            self._known.extend(entries)
 
     def _part(self, msg: Message) -> dict[str, Any]:
         names = self._names
