@@ -1,4 +1,4 @@
-/** Places for nodes in line with each other, and with equal gaps. */
+/** Aligns and distributes nodes, and finds alignment guides during a drag. */
 
 import type { Point } from './geometry.js';
 import type { Box } from './groups.js';
@@ -60,7 +60,7 @@ export interface Guide {
 }
 
 export interface Snap {
-  /** How far the dragged box should give way to stand in line. */
+  /** The offset that snaps the dragged box into alignment. */
   readonly by: Point;
   readonly guides: readonly Guide[];
 }

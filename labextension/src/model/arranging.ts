@@ -1,4 +1,4 @@
-/** Places for the nodes of a tab, group by group: no frame comes to lie over what is not in it. */
+/** Automatic layout of a tab, group by group, so that no group covers a node outside it. */
 
 import type { Point, Size } from './geometry.js';
 import { wiresOf, type Entry } from './entry.js';
@@ -26,17 +26,17 @@ interface Room {
 
 interface Inside {
   readonly places: ReadonlyMap<string, Point>;
-  /** Nodes and frames that stand directly there, where they stand then. */
+  /** Direct members, at their new positions. */
   readonly members: readonly Entry[];
   readonly standing: readonly Standing[];
 }
 
-/** Centres of the nodes; a group stands among the others as one thing of the size of its frame. */
+/** Returns the node centers. A group is laid out as one box of the size of its frame. */
 export function arrangeGroups(all: Arranging): ReadonlyMap<string, Point> {
   return inside(all, '').places;
 }
 
-/** @param within Id of a group; empty: what stands in none of the groups. */
+/**  */
 function inside(all: Arranging, within: string): Inside {
   const { nodes, groups, sizeOf, footOf = () => NO_FOOT, arrange } = all;
   const known = new Set(groups.map(({ id }) => id));
@@ -90,7 +90,7 @@ function inside(all: Arranging, within: string): Inside {
   return { places, members, standing: cleared };
 }
 
-/** Nodes and groups as things with wires between them; those of a group are its nodes' own. */
+/** Nodes and groups as layout vertices. A group has the wires of its members. */
 function thingsOf({ nodes }: Arranging, own: readonly Entry[], rooms: readonly Room[]): Entry[] {
   const holder = new Map(own.map(({ id }) => [id, id]));
   for (const { group, places } of rooms) for (const id of places.keys()) holder.set(id, group.id);

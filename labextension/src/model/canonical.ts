@@ -1,4 +1,4 @@
-/** The saved text of a flow: the same bytes as `FlowDocument.to_json()` in Python. */
+/** Serializes a flow to canonical JSON, byte for byte like `FlowDocument.to_json()` in Python. */
 
 import { isObject, type Entry } from './entry.js';
 
@@ -28,7 +28,7 @@ export function canonicalKeys(keys: Iterable<string>): string[] {
   return [...FIRST.filter(present), ...middle.sort(byCodePoint), ...LAST.filter(present)];
 }
 
-/** Where a field stands in the canonical form; those in the middle share a place. */
+/** The rank of a field in the canonical order. All fields in the middle share one rank. */
 export function rankOf(key: string): number {
   const [first, last] = [FIRST.indexOf(key), LAST.indexOf(key)];
   if (first >= 0) return first;

@@ -1,6 +1,6 @@
 /**
- * Node-RED's clipboard format: an array of entries as JSON, both ways. What is copied brings along
- * what it needs elsewhere: config nodes that it names, and the subflows that it is made of.
+ * Copies and pastes entries in Node-RED's clipboard format, a JSON array. A copy includes the
+ * config nodes and subflows that its entries depend on.
  */
 
 import type { Point } from './geometry.js';
@@ -42,10 +42,8 @@ export function withNeeds(
 }
 
 /**
- * What a paste adds to a flow: nodes with new ids on the tab; config nodes and subflows that the
- * flow has already are used, others come with their own ids.
- *
- * @param origins See `copies`.
+ * The entries that a paste adds. Nodes get new IDs. Config nodes and subflows keep their IDs, and
+ * are reused if the flow already has them.
  */
 export function pasteInto(
   pasted: readonly Entry[],
@@ -73,18 +71,15 @@ export function pasteInto(
   return [...brought, ...fresh];
 }
 
-/** Copies that would hide what stands there move on by this, down and to the right. */
+/** The step by which pasted nodes move down and right while they cover other nodes. */
 const STEP = 20;
 
-/** Of two nodes so near to each other one hides the name of the other. */
+/** Nodes closer than this hide each other's labels. */
 const HIDES = { x: 100, y: STEP };
 
 /**
- * How far copied nodes move: so that the middle of them stands at a point; without one they stay
- * where they were copied if that is seen, and else come into the middle of what is seen. Never does
- * one hide another.
- *
- * @param there What the tab has already.
+ * The offset that centers pasted nodes on `at`. Without a point, they stay where they were copied
+ * if that is visible, or else move to the center of the view. They never cover other nodes.
  */
 export function landing(
   copied: readonly Entry[],

@@ -1,4 +1,4 @@
-/** Commands: what a person does to a flow. Each runs inside `FlowStore.change`. */
+/** Basic edits of nodes, wires and tabs. Each runs inside `FlowStore.change`. */
 
 import {
   newId,
@@ -64,7 +64,7 @@ function withoutIds(entry: Entry, ids: ReadonlySet<string>): Record<string, Json
   return fields;
 }
 
-/** The ports of a subflow, when they have wires to entries that go. */
+/** The port fields of a subflow that change when these entries are removed. */
 function portsWithoutIds(definition: Entry, ids: ReadonlySet<string>): Record<string, Json> {
   const fields: Record<string, Json> = {};
   for (const kind of ['in', 'out', 'status'] as const) {
@@ -144,7 +144,7 @@ export function addTab(writer: FlowWriter, label: string): string {
   return id;
 }
 
-/** Removes a tab with all that stands on it. */
+/** Removes a tab and its contents. */
 export function removeTab(writer: FlowWriter, tab: string): void {
   const ids = writer.entries().filter(entry => entry.id === tab || tabOf(entry) === tab);
   removeEntries(writer, new Set(ids.map(entry => entry.id)));

@@ -1,20 +1,19 @@
-/** What fits at the cursor of a code editor: fields of messages that were seen, and the node API. */
+/** Code completion for message fields seen at run time and for the node API. */
 
 import { isObject } from './entry.js';
 
-/** What one may choose while typing. */
 export interface Completion {
   readonly label: string;
-  /** What is inserted, where that is not the label. */
+  /** The text to insert, if it differs from the label. */
   readonly text?: string;
-  /** Stands behind the label: the type of a field, the arguments of a function. */
+  /** Shown after the label: the type of a field or the arguments of a function. */
   readonly detail?: string;
   /** A sentence about it. */
   readonly info?: string;
   readonly kind: 'property' | 'function' | 'variable' | 'text';
 }
 
-/** What fits at the cursor; `from`: where the word begins that a choice replaces. */
+/** Suggestions at the cursor. `from` is the start of the word to replace. */
 export interface Completions {
   readonly from: number;
   readonly items: readonly Completion[];
@@ -111,11 +110,7 @@ const PATH =
 const WORD = /(?<![\w$.\])"'])([A-Za-z_$][\w$]*)$/;
 const STEP = /\.([A-Za-z_$][\w$]*)|\[(?:"([^"]*)"|'([^']*)'|(\d+))\]/g;
 
-/**
- * What fits behind a text.
- *
- * @param samples Messages that were seen at the node, the likeliest first.
- */
+/** Returns the completions for the text before the cursor. */
 export function completionsAt(
   before: string,
   language: string,
@@ -149,7 +144,7 @@ function stepsOf(path: string): string[] {
   });
 }
 
-/** The fields of what lies at a path, over all samples; the first that knows a field tells its type. */
+/** The fields at a path in any sample. The first sample with a field determines its type. */
 export function fieldsAt(samples: readonly unknown[], steps: readonly string[]): Completion[] {
   const found = new Map<string, Completion>();
   for (const sample of [...samples, USUAL]) {

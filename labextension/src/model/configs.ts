@@ -1,14 +1,14 @@
-/** Config nodes: which there are, who uses them. */
+/** Lists config nodes, labels them and finds the nodes that use them. */
 
 import { isObject, labelOf, textOf, type Entry } from './entry.js';
 import { listedName, type NodeType, type Palette } from './palette.js';
 
-/** Fields that say best what a config node is, when it has no name. */
+/** Fields that label an unnamed config node, in order of preference. */
 const TELLING = ['model', 'broker', 'url', 'path', 'host', 'server', 'servername', 'cert'];
 
 const STRUCTURE = new Set(['tab', 'group', 'subflow', 'junction', 'comment']);
 
-/** Whether an entry is a config node: its type says so, or (unknown type) it stands nowhere. */
+/** Whether an entry is a config node. For an unknown type: whether it has no position. */
 export function isConfig(entry: Entry, palette: Palette): boolean {
   if (STRUCTURE.has(entry.type) || entry.type.startsWith('subflow:')) return false;
   const type = palette.get(entry.type);
@@ -29,7 +29,7 @@ export function configLabel(entry: Entry, type: NodeType | undefined): string {
   return labelOf(entry, type?.label);
 }
 
-/** Who names each id among some: entries by the id that a field of theirs holds. */
+/** Maps each of the IDs to the entries that refer to it. */
 export function usersOf(
   entries: readonly Entry[],
   ids: ReadonlySet<string>

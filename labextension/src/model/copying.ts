@@ -1,4 +1,4 @@
-/** Copies of entries, as duplicate and paste add them. */
+/** Copies entries with new IDs, for duplicate and paste. */
 
 import type { Point } from './geometry.js';
 import { isConfig, newId, tabOf, textOf, wiresOf, type Entry, type Json } from './entry.js';
@@ -7,17 +7,15 @@ import { secretsPlace, secretsSet, withoutMarks, withOwnPlace } from './secrets.
 
 type ById = ReadonlyMap<string, Entry>;
 
-/** Copies that have secrets, and whose: id of the copy to id of the original. */
+/** Maps the ID of each copy that has secrets to the ID of its original. */
 export type Origins = Map<string, string>;
 
 /** Fields that name other nodes, beside the wires. */
 const NAMING = ['links', 'scope', 'nodes'];
 
 /**
- * Copies with new ids. Wires and lists between them follow; wires to others are cut, links to nodes
- * of the flow that takes the copies (`byId`) stay.
- *
- * @param origins Takes the copies that have secrets; without it they have none.
+ * Returns copies with new IDs. References between them are remapped, wires to other nodes are
+ * dropped, and links to nodes of the target flow (`byId`) are preserved.
  */
 export function copies(
   entries: readonly Entry[],
@@ -74,8 +72,8 @@ function isSender(entry: Entry, key: string): boolean {
 }
 
 /**
- * Whether a copy on a tab names a node that is not copied with it, as the original does. As in
- * Node-RED: links go on to other tabs, but not into a subflow or out of one; calls may go out.
+ * Whether a copy keeps its reference to a node that is not copied. As in Node-RED, links may cross
+ * tabs but not subflow boundaries, and calls may leave a subflow.
  */
 function staysNamed(copied: Entry, id: string, tab: string, byId: ById): boolean {
   const other = byId.get(id);

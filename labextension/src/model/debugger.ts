@@ -1,4 +1,4 @@
-/** What the debugger of a run says, and what a recording says of one moment; checked at the edge. */
+/** Types and parsers for the debugger state and for the steps of a recording. */
 
 import { isObject, numberOf, objectsOf, textOf } from './entry.js';
 
@@ -28,7 +28,7 @@ export interface DebuggerState {
   readonly paused: boolean;
   readonly breakpoints: readonly Breakpoint[];
   readonly held: readonly HeldMessage[];
-  /** How many are held, also such as are not listed. */
+  /** The number of paused messages, including those not listed. */
   readonly waiting: number;
 }
 

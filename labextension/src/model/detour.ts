@@ -1,4 +1,4 @@
-/** Ways of wires around pictures, where the usual curve would run under one. */
+/** Routes wires around the chart previews that the usual curve would cross. */
 
 import type { Point } from './geometry.js';
 import type { Box } from './groups.js';
@@ -14,18 +14,18 @@ export interface Obstacle {
   readonly box: Box;
 }
 
-/** A way as SVG path data, and its middle. */
+/** A route as SVG path data, and its midpoint. */
 export interface Way {
   readonly path: string;
   readonly middle: Point;
 }
 
-/** Between a wire and what it goes around, and between its ports and its first bend. */
+/** Distances from a wire to an obstacle, and from a port to the first bend. */
 const BESIDE = 14;
 const OUT = 20;
 const RADIUS = 12;
 
-/** Points at which a curve is looked at. */
+/** The number of points at which a curve is tested. */
 const SAMPLES = 16;
 
 const within = ({ x, y }: Point, box: Box): boolean =>
@@ -43,9 +43,7 @@ function onCurve({ from, to }: Ends, curvature: number, t: number): Point {
   };
 }
 
-/**
- * The way around the first picture that the curve of a wire meets; null: it meets none.
- */
+/** The route around the first preview that the wire crosses, or null if it crosses none. */
 export function detour(ends: Ends, curvature: number, pictures: readonly Obstacle[]): Way | null {
   const curve = Array.from({ length: SAMPLES - 1 }, (_, step) =>
     onCurve(ends, curvature, (step + 1) / SAMPLES)

@@ -1,4 +1,4 @@
-/** One object of a flow file (Node-RED's flows.json), and what kinds of objects there are. */
+/** The `Entry` type, one object in Node-RED's flows.json, with accessors and JSON helpers. */
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 export interface JsonObject {
@@ -30,7 +30,7 @@ export function numberOf(value: unknown): number {
   return typeof value === 'number' ? value : 0;
 }
 
-/** The objects of a list; what is no list has none. */
+/** The objects in an array, or none if the value is not an array. */
 export function objectsOf(value: unknown): Record<string, unknown>[] {
   return Array.isArray(value) ? value.filter(isObject) : [];
 }
@@ -39,7 +39,7 @@ export function isTab(entry: Entry): boolean {
   return entry.type === 'tab';
 }
 
-/** A field's value as a person types it: texts as they are, null as nothing, the rest as JSON. */
+/** A value as input text: strings unchanged, null as empty, anything else as JSON. */
 export function typedText(value: unknown): string {
   if (value === null || value === undefined) return '';
   return typeof value === 'string' ? value : JSON.stringify(value);
@@ -74,7 +74,7 @@ export function wiresOf(entry: Entry): readonly (readonly string[])[] {
   );
 }
 
-/** What a person calls the node: its name, else its type's label, else its type. */
+/** The display name of a node: its name, its type's label or its type. */
 export function labelOf(entry: Entry, typeLabel = ''): string {
   return textOf(entry['name']) || textOf(entry['label']) || typeLabel || entry.type;
 }

@@ -85,7 +85,7 @@ function localText(data: unknown): string {
   return textOf(data['en-US']) || textOf(Object.values(data).find(Boolean));
 }
 
-/** Writes what a person chose for a variable of a subflow as Node-RED's `ui`; defaults are left out. */
+/** Serializes a subflow input's settings as Node-RED's `ui`, omitting defaults. */
 export function writeUi(ui: VariableUi, name: string): JsonObject {
   const options: Record<string, Json> = {};
   if (ui.widget === 'input' && String(ui.types) !== String(INPUT_TYPES)) {
@@ -105,7 +105,7 @@ export function writeUi(ui: VariableUi, name: string): JsonObject {
   return written;
 }
 
-/** What an instance of a subflow holds for a variable: its own value, else the subflow's. */
+/** The value of a variable in a subflow instance, defaulting to the subflow's. */
 export function instanceValue(instance: Entry | Values, variable: Variable): Variable {
   const rows = Array.isArray(instance['env']) ? instance['env'].filter(isObject) : [];
   const own = rows.find(row => row['name'] === variable.name);

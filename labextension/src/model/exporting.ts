@@ -1,4 +1,4 @@
-/** Giving a flow out: which entries, and as which text. */
+/** Selects the entries of an export and serializes them without credentials. */
 
 import { canonicalText } from './canonical.js';
 import { isObject, isTab, tabOf, type Entry } from './entry.js';
@@ -40,14 +40,14 @@ export function partOf(
   return entries.filter(({ id }) => ids.has(id)).map(withoutCredentials);
 }
 
-/** Config nodes and subflows go along with who names them; nodes and tabs do not. */
+/** Whether an entry is exported with those that refer to it: config nodes and subflows are. */
 function goesAlong(entry: Entry): boolean {
   return (
     entry.type === 'subflow' || (!isTab(entry) && entry.type !== 'group' && !('wires' in entry))
   );
 }
 
-/** Every text of an entry that may be an id, wires and places left out. */
+/** All strings in an entry that may be IDs, except wires, links, tab and group. */
 function namedBy(entry: Entry | undefined): string[] {
   const found: string[] = [];
   const look = (value: unknown): void => {
@@ -63,7 +63,7 @@ function namedBy(entry: Entry | undefined): string[] {
   return found;
 }
 
-/** Secrets never leave, also those that an older file brought in clear text. */
+/** Secrets are never exported, including plaintext ones from older files. */
 function withoutCredentials(entry: Entry): Entry {
   if (!('credentials' in entry)) return entry;
   return Object.fromEntries(

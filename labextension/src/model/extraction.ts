@@ -1,4 +1,4 @@
-/** Nodes to a subflow and back: the flow does the same before and after. */
+/** Extracts nodes into a subflow and inlines it again, preserving the flow's behavior. */
 
 import { addWire, removeWire } from './commands.js';
 import type { Point } from './geometry.js';
@@ -25,7 +25,7 @@ import { crossing, wiresOn } from './wires.js';
 /** Between the ports and the nodes of a new subflow, and its distance from the corner. */
 const BESIDE = 110;
 
-/** From one port of it to the next below. */
+/** The vertical distance between two ports. */
 const ROW = 50;
 const LEFT = 200;
 const TOP = 60;
@@ -69,7 +69,7 @@ export function makeSubflow(
   const bottom = Math.max(...boxes.map(box => box.y + box.h));
   const by: Point = { x: snap(LEFT - left), y: snap(TOP - top) };
   const outputs = outputEnds(leaving, get);
-  /** Ports stand beside all that goes in, each at the height of its node or below another one. */
+  /** Places a port beside the nodes, level with its node or below another port. */
   const beside = (id: string, x: number, others: readonly Point[] = []): Point => {
     const box = boxOf(get(id) ?? first, sizeOf);
     let y = snap(box.y + box.h / 2 + by.y);
@@ -169,7 +169,7 @@ function checkLinks(
   }
 }
 
-/** What stood in a group that stays behind leaves it; the instance takes its place there. */
+/** Removes extracted nodes from groups that stay behind, and adds the instance instead. */
 function regroup(
   writer: FlowWriter,
   ids: ReadonlySet<string>,
@@ -189,7 +189,7 @@ function regroup(
   fitGroups(writer, groups, sizeOf);
 }
 
-/** Catch, status and complete nodes left behind hear the instance in place of what went into it. */
+/** Points the scope of the remaining catch, status and complete nodes at the instance. */
 function rescope(
   writer: FlowWriter,
   ids: ReadonlySet<string>,
@@ -207,7 +207,7 @@ function rescope(
   }
 }
 
-/** Replaces an instance by copies of what stands in its subflow; returns their ids. `origins`: see `copies`. */
+/** Replaces an instance with copies of its subflow's contents, and returns their IDs. */
 export function inlineSubflow(
   writer: FlowWriter,
   instance: string,
@@ -263,7 +263,7 @@ export function inlineSubflow(
   return placed;
 }
 
-/** Catch, status and complete nodes that heard an instance hear the nodes that came out of it. */
+/** Replaces an instance with its inlined nodes in catch, status and complete scopes. */
 function hearInstead(writer: FlowWriter, instance: string, nodes: readonly string[]): void {
   for (const entry of writer.entries()) {
     const scope = entry['scope'];
@@ -275,7 +275,7 @@ function hearInstead(writer: FlowWriter, instance: string, nodes: readonly strin
   }
 }
 
-/** Copies of what stands in a subflow, around the place of its instance. */
+/** Copies of a subflow's contents, centered on its instance. */
 function copied(
   inside: readonly Entry[],
   tab: string,

@@ -1,4 +1,4 @@
-/** A Plotly figure as plain series, for a small picture that needs no Plotly in the browser. */
+/** Converts a Plotly figure to plain series, for a chart that renders without Plotly. */
 
 import { isObject, textOf } from './entry.js';
 
@@ -14,7 +14,7 @@ export interface Picture {
   readonly xTitle: string;
   readonly yTitle: string;
   readonly series: readonly Series[];
-  /** Trace types that this small picture cannot draw. */
+  /** Trace types that the built-in chart cannot draw. */
   readonly left: readonly string[];
 }
 

@@ -1,9 +1,9 @@
 /**
- * Writes a flow in the style of the file that it was read from: what was not changed keeps its own
- * bytes, what is new looks like what stands beside it. Node-RED writes one line or many; people and
- * git add a byte order mark, other line ends, other indents. A file in our canonical form stays in it.
+ * Writes a flow in the formatting of the file that it was read from. Unchanged entries keep their
+ * bytes, and new ones match their neighbors. This preserves compact JSON, a byte order mark, line
+ * endings and indentation. A canonical file stays canonical.
  *
- * Twin: `vgd_kernel/model/document/file_style.py`, with the same cases.
+ * Mirrors `vgd_kernel/model/document/file_style.py`, with the same test cases.
  */
 
 import { byCodePoint, canonicalKeys, canonicalText, numberText, rankOf } from './canonical.js';
@@ -25,7 +25,7 @@ interface Written {
   readonly end: number;
 }
 
-/** What stands between the parts of an object. */
+/** The separators and whitespace in an object. */
 interface Gaps {
   readonly open: string;
   readonly colon: string;
@@ -171,7 +171,7 @@ function gapsOf(text: string, members: readonly Member[]): Gaps {
   };
 }
 
-/** The keys in their old order; a new one stands before the first that the canonical form has later. */
+/** The keys in their old order, with new keys inserted by their canonical rank. */
 function keysLike(old: readonly string[], now: readonly string[]): string[] {
   const keys = old.filter((key, index) => now.includes(key) && old.indexOf(key) === index);
   for (const key of canonicalKeys(now)) {

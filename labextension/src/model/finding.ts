@@ -23,13 +23,13 @@ export interface Match {
   readonly text: string;
 }
 
-/** Structure, which a replacement would tear. */
+/** Structural fields, which a replacement would corrupt. */
 const STRUCTURE = new Set(['id', 'type', 'z', 'g', 'wires', 'links', 'scope', 'nodes', 'vgd']);
 
-/** More than anyone reads; a search for one letter in a large flow finds no end. */
+/** Limits the matches, since a one-letter search in a large flow has very many. */
 export const MOST = 500;
 
-/** The expression that a query means, or why it is none. */
+/** The regular expression for a query, or an error message. */
 export function expressionOf(query: Query): RegExp | string {
   if (query.text === '') return '';
   const source = query.regex ? query.text : query.text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');
@@ -86,7 +86,7 @@ export function replacedText(
   });
 }
 
-/** `$&`, `$1` and `$<name>` of a replacement, from what `String.replace` tells of a match. */
+/** Expands `$&`, `$1` and `$<name>` from the callback arguments of `String.replace`. */
 function filled(replacement: string, parts: readonly unknown[]): string {
   const last = parts.at(-1);
   const names = isObject(last) ? last : {};
@@ -116,7 +116,7 @@ export function replaceMatches(
     const [field] = first?.path ?? [];
     const entry = first ? writer.get(first.id) : undefined;
     if (!first || !entry || typeof field !== 'string') continue;
-    if (textAt(entry, first.path) !== first.text) continue; // somebody changed it meanwhile
+    if (textAt(entry, first.path) !== first.text) continue; // edited since the search
     const text = replacedText(first.text, group, expression, replacement, regex);
     writer.update(first.id, { [field]: withText(entry[field] ?? null, first.path.slice(1), text) });
     count += group.length;

@@ -1,9 +1,9 @@
 /**
- * The flow document: entries over Yjs, with a log of changes that undo and collaboration share.
+ * The flow document: entries in a Yjs document, with undo and collaborative editing.
  *
- * Roots: `nodes` (map of id to a map of fields, each one JSON value), `order` (array of ids) and
- * `meta` (`broken`: the text of a file that is no flow, kept as it is; `source`: the text of one that
- * has a style of its own; `conflicts`: JSON of what a merge left to decide). The twins in Python are
+ * Its roots are `nodes` (a map from ID to a map of JSON fields), `order` (an array of IDs) and
+ * `meta` (`broken`: the unchanged text of an invalid file; `source`: the text of a file with custom
+ * formatting; `conflicts`: unresolved merge conflicts as JSON). The Python counterparts are
  * `vgd_kernel/notebook/ysync.py` and `ydoc.py`.
  */
 
@@ -27,10 +27,10 @@ const NO_CONFLICTS: readonly Conflict[] = [];
 
 const NOTHING: Content = { entries: [], byId: new Map() };
 
-/** What a view draws: entries in order (unchanged entries and lists keep their identity). */
+/** An immutable view of the flow. Unchanged entries and lists keep their identity. */
 export interface FlowSnapshot extends Content {
   readonly broken: string | null;
-  /** What a merge could not decide. */
+  /** Unresolved merge conflicts. */
   readonly conflicts: readonly Conflict[];
   readonly canUndo: boolean;
   readonly canRedo: boolean;
@@ -49,15 +49,15 @@ export interface FlowWriter {
   replace(entries: readonly Entry[]): void;
 }
 
-/** What the canvas knows of the document. */
+/** The document interface that the canvas uses. */
 export interface FlowStore {
   getSnapshot(): FlowSnapshot;
   subscribe(listener: () => void): () => void;
-  /** Carries out a command as one step of undo; same `merge` in quick succession: one step. */
+  /** Runs a command as one undo step. Quick repeats with the same `merge` key share a step. */
   change(command: (writer: FlowWriter) => void, merge?: string): void;
   undo(): void;
   redo(): void;
-  /** Decides conflicts of a merge for one side. */
+  /** Resolves merge conflicts in favor of one side. */
   decide(conflicts: readonly Conflict[], side: 'ours' | 'theirs'): void;
 }
 
@@ -72,7 +72,7 @@ export class FlowDoc implements FlowStore {
   private readonly cache = new Map<string, Entry>();
   private snapshot: FlowSnapshot | null = null;
   private merging = '';
-  /** What was read last, and what changed since: the next read costs what the change costs. */
+  /** The last content read. The next read updates only the entries that changed. */
   private content: Content = NOTHING;
   private readonly places = new Map<string, number>();
   private readonly stale = new Set<string>();
@@ -123,7 +123,7 @@ export class FlowDoc implements FlowStore {
     return () => this.listeners.delete(listener);
   };
 
-  /** Hears of each change of the content; `own`: the person at this screen made it. */
+  /** Subscribes to content changes. `own` is true for edits by the local user. */
   onEdit(listener: (own: boolean) => void): void {
     this.editListeners.add(listener);
   }
@@ -152,7 +152,7 @@ export class FlowDoc implements FlowStore {
     return broken ?? canonicalText(entries);
   }
 
-  /** Takes in the text of a file; only what differs is written, and it is no step of undo. */
+  /** Loads the text of a file. It writes only the differences and cannot be undone. */
   load(text: string): void {
     let entries: Entry[] | null = null;
     try {
@@ -168,7 +168,7 @@ export class FlowDoc implements FlowStore {
     this.undoManager.clear();
   }
 
-  /** Merges what somebody else made of a flow that both had; what is left to decide is kept. */
+  /** Applies a three-way merge and stores the unresolved conflicts. */
   merge(base: readonly Entry[], ours: readonly Entry[], theirs: readonly Entry[]): void {
     const { entries, conflicts } = merge(base, ours, theirs);
     const placeOf = ({ id, field }: Conflict): string => JSON.stringify([id, field]);
@@ -231,7 +231,7 @@ export class FlowDoc implements FlowStore {
     };
   }
 
-  /** The entries; as long as none came, went or moved, only what changed is read again. */
+  /** Reads only the changed entries, unless any were added, removed or reordered. */
   private readContent(): Content {
     const changed = [...this.stale].map(id => [id, this.entry(id)] as const);
     this.stale.clear();
@@ -266,7 +266,7 @@ export class FlowDoc implements FlowStore {
     return this.content;
   }
 
-  /** Notes that an entry changed; `moved`: it came or went. */
+  /** Marks an entry as changed. `moved` means that it was added or removed. */
   private touch(id: string, moved = false): void {
     this.cache.delete(id);
     this.stale.add(id);

@@ -1,9 +1,9 @@
-/** Tells whether the text of a JSON file is a flow, mostly by its first characters. */
+/** Detects whether a JSON file is a flow, mostly from its first characters. */
 
 import type { Entry } from './entry.js';
 import { FlowSyntaxError, parseEntries } from './parse.js';
 
-/** Within so many characters a flow has shown itself: tabs come first, then nodes. */
+/** The number of characters inspected. Tabs come first in a flow, then nodes. */
 const HEAD = 65_536;
 
 /** An array of objects, or the object that Node-RED's admin API answers. */
@@ -11,7 +11,7 @@ const BEGINNING = /^\uFEFF?\s*(\[\s*\{|\{\s*"(flows|rev)"\s*:)/;
 
 const SIGNS = /"type"\s*:\s*"(tab|subflow)"|"wires"\s*:\s*\[/;
 
-/** A text that is broken, or that other programs wrote, is none; a large one costs no more for it. */
+/** False for invalid JSON and other formats. Other files are rejected without being parsed. */
 export function holdsFlow(text: string): boolean {
   const head = text.slice(0, HEAD);
   if (!BEGINNING.test(head) || !SIGNS.test(head)) return false;

@@ -1,5 +1,5 @@
 /**
- * What the nodes of a flow bring to each other, worked out from what their types say; the twin of
+ * Infers message property types along the wires from the declarations of the node types. Mirrors
  * `vgd_kernel/model/checks/types.py`.
  */
 
@@ -9,10 +9,10 @@ import type { NodeType, Palette } from './palette.js';
 import { resolve, type Types } from './portTypes.js';
 import { isPassing, sendersOf, speaker, takersOf } from './senders.js';
 
-/** A type is followed back through so many nodes; beyond, it counts as unknown. */
+/** A type is traced upstream through at most this many nodes, and is unknown beyond that. */
 const DEPTH = 50;
 
-/** Types of the nodes of one snapshot; what was worked out is kept. */
+/** Infers and caches the types for one snapshot. */
 export class FlowTypes {
   private readonly senders: ReadonlyMap<string, ReadonlySet<string>>;
   private readonly known = new Map<string, Types>();
@@ -29,7 +29,7 @@ export class FlowTypes {
     );
   }
 
-  /** Why what an output brings cannot be taken; empty when it can, or when it is not known. */
+  /** Describes a type mismatch on a wire. Empty if the types match or are unknown. */
   mismatch(source: string, port: number, target: Entry): string {
     const from = speaker(this.byId, source, port);
     for (const taker of takersOf(target, this.byId)) {

@@ -1,4 +1,4 @@
-/** Exports of other tools, known by the keys of their objects; the twin is `model/flow.py`. */
+/** Recognizes the export formats of other tools by their keys. Mirrors `model/flow.py`. */
 
 import { isObject } from './entry.js';
 
@@ -15,7 +15,7 @@ const FORMATS: readonly (readonly [string, readonly string[], string])[] = [
   ]
 ];
 
-/** What JSON data is that is no flow, and what to do with it; null: not known. */
+/** The name of a foreign format and advice for the user, or null if it is not recognized. */
 export function foreignFormat(data: unknown): readonly [string, string] | null {
   if (!isObject(data)) return null;
   const inner = data['data'];

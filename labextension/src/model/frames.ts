@@ -1,4 +1,4 @@
-/** The live frames of a run (same JSON over the kernel's comm and the server's WebSocket). */
+/** Types and parsers for a run's live frames, sent over the kernel's comm or a WebSocket. */
 
 import { parseDebugger, type DebuggerState } from './debugger.js';
 import { isObject, textOf } from './entry.js';
@@ -24,11 +24,11 @@ export interface DebugEvent {
   readonly topic: string;
   readonly value: unknown;
   readonly msgid: string;
-  /** Number by which all of `value` and `msg` can be asked for; null when all is here. */
+  /** A handle for fetching the full `value` and `msg`. Null if they are complete. */
   readonly ref: number | null;
-  /** The whole message, when all is here. */
+  /** The message, if it is complete. */
   readonly msg: unknown;
-  /** The stream that the message is a piece of, and its kind. */
+  /** The stream that this message is a chunk of, and the chunk's kind. */
   readonly piece?: { readonly id: string; readonly kind: string };
   readonly time: number;
 }
@@ -63,9 +63,9 @@ export interface DisplayEvent {
 
 export type RunEvent = DebugEvent | LogEvent | DisplayEvent | BreakpointEvent;
 
-/** Of late and since the start; see `vgd_kernel/engine/measurement/metrics.py`. */
+/** Recent and cumulative metrics; see `vgd_kernel/engine/measurement/metrics.py`. */
 export interface NodeMetrics {
-  /** Messages received per second, of late. */
+  /** Recent messages received per second. */
   readonly rate: number;
   readonly p50Us: number;
   readonly p99Us: number;
@@ -73,7 +73,7 @@ export interface NodeMetrics {
   readonly timed: number;
   /** Part (0 to 1) of the time that all nodes took. */
   readonly share: number;
-  /** Messages sent per second by each output, of late. */
+  /** Recent messages sent per second, by output. */
   readonly sendRates: readonly number[];
 }
 
@@ -81,15 +81,15 @@ export interface ProblemNote {
   readonly severity: 'error' | 'warning';
   readonly node: string;
   readonly field: string;
-  /** One line for all: place, finding, name and tab. */
+  /** The full message, with the location, problem, node name and tab. */
   readonly text: string;
-  /** What was seen, what was expected and what to do, without the place. */
+  /** The problem and its remedy, without the location. */
   readonly finding?: string;
   /** What kind of problem it is (`unknown-type`), as `vgd_kernel/model/errors.py` names it. */
   readonly code?: string;
 }
 
-/** What runs a tab; see `vgd_kernel/engine/planning/islands.py`. */
+/** The engine that runs a tab; see `vgd_kernel/engine/planning/islands.py`. */
 export interface TabEngine {
   readonly name: 'Python' | 'Node-RED';
   readonly reason: string;
@@ -113,7 +113,7 @@ export interface LiveFrame {
 export interface StateFrame {
   readonly kind: 'state';
   readonly running: boolean;
-  /** It is to run, but nothing of it can; the message says why. */
+  /** The flow should run, but no part of it can. The message gives the reason. */
   readonly waits?: boolean;
   /** It runs, but a node was left out or a source does not work; the message says which. */
   readonly degraded?: boolean;
@@ -132,7 +132,7 @@ export interface NoticeFrame {
   readonly message: string;
 }
 
-/** What was drawn on the canvas of a notebook and does not stand in its code. */
+/** The canvas changes in a notebook that are not in its code. */
 export interface KeptFrame {
   readonly kind: 'kept';
   readonly edits: number;
@@ -174,7 +174,7 @@ export type Frame =
   | FreshnessFrame
   | TablesFrame;
 
-/** Reads a frame; null for what is none (a newer kernel may say more than this view knows). */
+/** Parses a frame. Returns null for an unknown kind, which a newer kernel may send. */
 export function parseFrame(data: unknown): Frame | null {
   if (!isObject(data)) return null;
   switch (data['kind']) {

@@ -1,6 +1,6 @@
 /**
- * Groups: frames around nodes. A group lists its members (`nodes`), each of them names it (`g`);
- * `x`, `y`, `w`, `h` are the frame (corner and size), which follows the members.
+ * Creates, merges, dissolves and resizes groups. A group lists its members in `nodes`, and each
+ * member names it in `g`. Its frame (`x`, `y`, `w`, `h`) is fitted to the members.
  */
 
 import { isObject, newId, tabOf, textOf, type Entry, type Json } from './entry.js';
@@ -19,7 +19,7 @@ export interface Box {
   readonly h: number;
 }
 
-/** Between a frame and what is in it; more where the name stands. Multiples of the grid. */
+/** The padding of a frame, and extra space for its name. Multiples of the grid. */
 const MARGIN = 30;
 const NAME_ROOM = 10;
 
@@ -36,7 +36,7 @@ export function membersOf(group: Entry): readonly string[] {
   return Array.isArray(list) ? list.filter((id: Json): id is string => typeof id === 'string') : [];
 }
 
-/** The place of an entry: groups by their frame, all others by centre and size. */
+/** The bounding box of an entry. Groups store their corner, and nodes their center. */
 export function boxOf(entry: Entry, sizeOf: SizeOf): Box {
   const [x, y] = [Number(entry['x']) || 0, Number(entry['y']) || 0];
   if (isGroup(entry)) return { x, y, w: Number(entry['w']) || 0, h: Number(entry['h']) || 0 };
@@ -73,7 +73,7 @@ export function withWholeGroups(ids: ReadonlySet<string>, entries: readonly Entr
   return all;
 }
 
-/** Those of the ids that stand in none of the groups among them. */
+/** The IDs that are not inside any group among them. */
 export function rootsOf(ids: ReadonlySet<string>, get: Get): string[] {
   return [...ids].filter(id => !ancestorsOf(id, get).some(group => ids.has(group)));
 }
@@ -90,7 +90,7 @@ export function ancestorsOf(id: string, get: Get): string[] {
   return found;
 }
 
-/** Makes a group of entries that stand in the same group or in none; returns its id. */
+/** Groups entries that have the same parent, and returns the new group's ID. */
 export function makeGroup(writer: FlowWriter, ids: ReadonlySet<string>, sizeOf: SizeOf): string {
   const roots = checkedRoots(writer, ids);
   const [first] = roots;
@@ -165,7 +165,7 @@ export function removeFromGroup(
   fitGroups(writer, touched, sizeOf);
 }
 
-/** One group in place of several (and of nodes beside them); the first one's name and look stay. */
+/** Merges groups and nodes into one group with the name and style of the first. */
 export function mergeGroups(writer: FlowWriter, ids: ReadonlySet<string>, sizeOf: SizeOf): string {
   const roots = checkedRoots(writer, ids);
   const groups = roots.filter(isGroup);
@@ -195,7 +195,7 @@ function environmentOf(group: Entry): Record<string, Json>[] {
   return Array.isArray(list) ? (list.filter(isObject) as Record<string, Json>[]) : [];
 }
 
-/** Lays the frames of groups, and of those around them, around their members; empty ones go. */
+/** Fits groups and their ancestors to their members, and removes empty groups. */
 export function fitGroups(writer: FlowWriter, ids: Iterable<string>, sizeOf: SizeOf): void {
   const get: Get = id => writer.get(id);
   const depth = new Map<string, number>();
@@ -219,7 +219,7 @@ export function fitGroups(writer: FlowWriter, ids: Iterable<string>, sizeOf: Siz
   }
 }
 
-/** The frame of a group around members that stand where their entries say. */
+/** The frame that encloses a group's members. */
 export function frameOf(group: Entry, members: readonly Entry[], sizeOf: SizeOf): Box {
   const boxes = members.map(member => boxOf(member, sizeOf));
   const style = isObject(group['style']) ? group['style'] : {};

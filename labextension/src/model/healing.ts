@@ -1,4 +1,4 @@
-/** Changes of wires as a whole: nodes taken out of them, junctions put in, links followed. */
+/** Detaches nodes from their wires, inserts junctions and finds linked nodes. */
 
 import { addWire, removeWire, spliceWire } from './commands.js';
 import type { Point } from './geometry.js';
@@ -7,7 +7,7 @@ import type { FlowWriter } from './flow.js';
 import { groupOf } from './groups.js';
 import { crossing, wiresOn } from './wires.js';
 
-/** Takes nodes out of their wires: what came to them goes on to what followed them. */
+/** Detaches nodes and connects their upstream nodes to their downstream nodes. */
 export function detachNodes(writer: FlowWriter, ids: ReadonlySet<string>, tab: string): void {
   const wires = wiresOn(writer.entries(), tab);
   const { entering, leaving } = crossing(wires, ids);
@@ -35,7 +35,7 @@ export interface Cut {
   readonly at: Point;
 }
 
-/** Leads wires through junctions: one for wires of the same output, else of the same target. */
+/** Inserts junctions: one for wires from the same output, or else to the same target. */
 export function addJunctions(writer: FlowWriter, cuts: readonly Cut[], tab: string): string[] {
   const bySource = grouped(cuts, ({ wire }) => `${wire.source}/${wire.port}`);
   const bundles = bySource.filter(list => list.length > 1);
@@ -65,7 +65,7 @@ function grouped(cuts: readonly Cut[], key: (cut: Cut) => string): Cut[][] {
   return [...found.values()];
 }
 
-/** The group that all ends stand in; empty when they do not stand in one. */
+/** The group that contains all ends, or an empty string. */
 function commonGroup(writer: FlowWriter, cuts: readonly Cut[]): string {
   const ends = cuts.flatMap(({ wire }) => [wire.source, wire.target]);
   const groups = new Set(ends.map(id => groupOf(writer.get(id) ?? { id, type: '' })));

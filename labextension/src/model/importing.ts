@@ -1,9 +1,8 @@
 /**
- * Taking a flow in: what comes, what stands in its way, and the entries as they are added.
+ * Parses, previews and imports Node-RED JSON or a snippet.
  *
- * A pasted or dropped text is Node-RED JSON or a snippet. Entries whose id is in the flow already
- * are copied (new ids), take the place of the old ones, or are left out; config nodes that are the
- * same but for their id can be shared.
+ * An entry whose ID is already in the flow is copied with a new ID, replaces the existing entry or
+ * is skipped. Config nodes that differ only in their ID can be shared.
  */
 
 import { isConfig } from './configs.js';
@@ -28,7 +27,7 @@ import { fromSnippet, isSnippet } from './snippet.js';
 
 export type Choice = 'copy' | 'replace' | 'skip';
 
-/** An entry that comes, and the one of the flow that it meets. */
+/** An imported entry and the existing entry that it conflicts with. */
 export interface Clash {
   readonly entry: Entry;
   readonly old: Entry;
@@ -49,7 +48,7 @@ export interface Preview {
   readonly secrets: readonly Entry[];
 }
 
-/** Reads a text that a person pasted, dropped or chose; an error says what it is instead. */
+/** Parses pasted, dropped or uploaded text. Throws `FlowSyntaxError` if it is not a flow. */
 export async function readFlowText(text: string): Promise<Entry[]> {
   if (isSnippet(text)) return await fromSnippet(text);
   const start = (FENCED.exec(text)?.[1] ?? text).trim();
@@ -108,14 +107,7 @@ export function previewOf(
   };
 }
 
-/**
- * Adds entries to a flow.
- *
- * @param tab Id of the tab that takes entries without one, and all of them when there are no tabs
- *   among them; empty: a tab of its own, named `label`.
- * @param choices What to do with each clash, by the id of the entry that comes; a copy otherwise.
- * @returns The ids of what is there now, in the order of the entries.
- */
+/** Adds entries to a flow, and returns their final IDs in order. */
 export function importEntries(
   writer: FlowWriter,
   preview: Preview,
@@ -163,7 +155,7 @@ export function importEntries(
   return coming.map(entry => ids.get(entry.id) ?? entry.id);
 }
 
-/** How far down entries move so that none lies over those that are there; 0 when none does. */
+/** The vertical offset that keeps imported entries from overlapping existing ones. */
 function roomBelow(coming: readonly Entry[], there: readonly Entry[]): number {
   const places = (entries: readonly Entry[]): { x: number; y: number }[] =>
     entries.filter(isPlaced).map(entry => ({ x: Number(entry['x']), y: Number(entry['y']) }));
@@ -183,7 +175,7 @@ function lower(entry: Entry, by: number): { readonly y?: number } {
   return by !== 0 && typeof entry['y'] === 'number' ? { y: entry['y'] + by } : {};
 }
 
-/** An entry with the ids that it and others got, wherever a field names one. */
+/** Replaces old IDs with new ones in all fields of an entry. */
 function renamed(entry: Entry, ids: ReadonlyMap<string, string>): Entry {
   if (ids.size === 0) return entry;
   const change = (value: Json): Json => {

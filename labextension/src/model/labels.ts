@@ -1,6 +1,6 @@
 /**
- * What stands on a node: its name, else a text made of its fields, as the node type says. The rules
- * stand in the twin, `vgd_kernel/model/catalog/labels.py`.
+ * Builds a node's label from its name, or from its fields and its type's templates. Mirrors
+ * `vgd_kernel/model/catalog/labels.py`, which documents the rules.
  */
 
 import { isObject, textOf, type Entry, type Json, type JsonObject } from './entry.js';
@@ -22,7 +22,6 @@ export function parseLabels(data: unknown): readonly Label[] {
   }));
 }
 
-/** An entry never changes, and its type seldom: its label is made once. */
 /** The part of a node type that labels are built from. */
 interface LabeledType {
   readonly label: string;

@@ -1,4 +1,4 @@
-/** Places nodes in layers from left to right, as a person would read the flow. */
+/** Lays out nodes in layers from left to right with dagre. */
 
 import { Graph, layout } from '@dagrejs/dagre';
 import type { Point, Size } from './geometry.js';
@@ -9,7 +9,7 @@ export type Arrange = typeof arrange;
 const GRID = 10;
 const MARGIN = 40;
 
-/** Centres of the nodes, on the grid; nodes without wires stand in a column of their own. */
+/** Returns node centers on the grid. Nodes without wires get a separate column. */
 export function arrange(
   entries: readonly Entry[],
   size: (id: string) => Size

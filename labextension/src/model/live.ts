@@ -1,6 +1,6 @@
 /**
- * What a run shows: counts, metrics, statuses, events. Frames are gathered and told once per
- * repaint, and only to those who listen to what has changed.
+ * The store for a run's live state: counts, metrics, statuses and events. It batches frames and
+ * notifies the subscribers of the changed topics once per repaint.
  */
 
 import {
@@ -29,13 +29,13 @@ import type {
 import { joinPiece } from './pieces.js';
 import type { ValueSource } from './value.js';
 
-/** Events that are kept; older ones are forgotten, the run's log has them all. */
+/** The number of events retained. The run's log has all of them. */
 export const EVENTS_KEPT = 5000;
 
 const QUIET: NodeLive = { received: 0, sent: [], errors: 0, status: null };
 
 export interface Notice {
-  /** `warn`: what a person just tried is refused; no news any more when they have read it. */
+  /** `warn` means that a user action was refused. Such a notice is dismissed automatically. */
   readonly level: 'error' | 'warn' | 'info';
   readonly message: string;
   /** Something to do about it, as a button. */
@@ -52,7 +52,7 @@ export interface NumberedEvent {
   readonly event: RunEvent;
 }
 
-/** A value that a person wants to keep in sight. */
+/** A value that the user pinned in the debug panel. */
 export interface Pinned {
   readonly value: unknown;
   readonly source: ValueSource | undefined;
@@ -68,7 +68,7 @@ export interface SinceDisplay {
 
 const NOTHING_SINCE: SinceDisplay = { isOfEarlierRun: false, failed: [] };
 
-/** What can be listened to: everything, one subject, or one node (`node:ID`). */
+/** A subscription topic: everything, one subject or one node (`node:ID`). */
 export type Topic =
   | ''
   | 'events'
@@ -96,7 +96,7 @@ export interface Place {
 }
 
 export interface LiveStore {
-  /** Hears of changes of a topic; without one, of all changes. */
+  /** Subscribes to a topic, or to all changes if there is none. */
   subscribe(listener: () => void, topic?: Topic): () => void;
   node(id: string): NodeLive;
   metrics(id: string): NodeMetrics | undefined;
@@ -118,7 +118,7 @@ export interface LiveStore {
   setDebugger(state: DebuggerState): void;
   recording(): RecordingState;
   setRecording(state: RecordingState): void;
-  /** The moment of a recording that the canvas shows in place of what runs; null: none. */
+  /** The recorded step that the canvas shows instead of the run, or null. */
   moment(): Moment | null;
   setMoment(moment: Moment | null): void;
   state(): StateFrame;
@@ -130,9 +130,9 @@ export interface LiveStore {
   /** What runs each tab; empty if Python runs them all, or nothing runs. */
   engines(): ReadonlyMap<string, TabEngine>;
   notice(): Notice | null;
-  /** What stands over the canvas as long as it is so (the kernel is gone); empty: nothing. */
+  /** A persistent banner over the canvas, such as for a lost kernel. Empty if there is none. */
   banner(): string;
-  /** Tells the person something that needs no frame. */
+  /** Shows a notice to the user. */
   say(level: Notice['level'], message: string, offer?: Offer): void;
   readonly dismiss: () => void;
   readonly clear: () => void;
@@ -160,7 +160,7 @@ function hasProgressed(before: NodeLive, now: NodeLive): boolean {
   return now.status?.fill === 'green' && !sameJson(before.status, now.status);
 }
 
-/** How many lines back a warning looks for its twin. */
+/** The number of lines searched for an identical warning. */
 const FOLDED_LINES = 20;
 
 /** Counts a repeated warning in its earlier line, in place; false when it needs a line of its own. */
@@ -212,7 +212,7 @@ export class Live implements LiveStore {
    */
   constructor(private readonly schedule: (callback: () => void) => void) {}
 
-  /** Takes in a frame; listeners hear of it with the next repaint. */
+  /** Applies a frame. Listeners are notified at the next repaint. */
   take(frame: Frame): void {
     switch (frame.kind) {
       case 'live':
@@ -308,7 +308,7 @@ export class Live implements LiveStore {
     this.wake('pins');
   };
 
-  /** Tells where the nodes of a deployment run, until it stops. */
+  /** Sets where the nodes of a deployment run, until it stops. */
   setPlaces = (places: ReadonlyMap<string, Place>): void => {
     const before = this.places;
     this.places = places;
@@ -346,7 +346,7 @@ export class Live implements LiveStore {
         this.setFailure(event.node, event.text);
       }
     }
-    // the last frame of what ended may come after it was told that nothing runs
+    // a stopped run's last frame may arrive after the state frame
     for (const [id, metrics] of this.current.waits ? [] : Object.entries(frame.metrics)) {
       this.measured.set(id, metrics);
       this.wake(`node:${id}`);

@@ -1,4 +1,4 @@
-/** The Markdown of help texts as data: the canvas draws it without any HTML of the author. */
+/** Parses the Markdown of help texts into blocks, so that it renders without raw HTML. */
 
 export type Inline =
   | { readonly kind: 'text' | 'code' | 'strong' | 'emphasis'; readonly text: string }

@@ -1,4 +1,4 @@
-/** Moments as a person reads them; in milliseconds since the epoch. */
+/** Formats timestamps (milliseconds since the epoch) and durations for display. */
 
 const MINUTE = 60_000;
 const DAY = 24 * 60 * MINUTE;

@@ -1,4 +1,4 @@
-/** Moves entries; what stands in a group goes with it, and groups stay around their members. */
+/** Moves entries, updates their group membership and refits the groups around them. */
 
 import { moveEntries } from './commands.js';
 import type { Point } from './geometry.js';
@@ -19,7 +19,7 @@ import {
 } from './groups.js';
 import { isPort, movePort } from './ports.js';
 
-/** Moves entries to places (a group: its corner); frames around what moved are laid anew. */
+/** Moves entries (groups by their corner) and refits the enclosing groups. */
 export function place(
   writer: FlowWriter,
   places: ReadonlyMap<string, Point>,

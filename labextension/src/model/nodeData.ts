@@ -1,4 +1,4 @@
-/** What a node received and sent, as `data.node` answers (`services/inspection/node_data.py`). */
+/** Types and helpers for the `data.node` response (`services/inspection/node_data.py`). */
 
 import { tabOf, type Entry } from './entry.js';
 import { instancesOf, isSubflow } from './subflows.js';
@@ -78,8 +78,8 @@ export function gapText({ count, messages }: DataPort): string {
 }
 
 /**
- * The ways to a node in a run: the instances around it, outermost first, and the node itself. Their
- * ids, joined by `-`, are its id in the run.
+ * The paths to a node in a run: its enclosing subflow instances, outermost first, and the node. The
+ * IDs of a path, joined by `-`, are the node's ID in the run.
  */
 export function pathsTo(entries: readonly Entry[], node: Entry, depth = 0): Entry[][] {
   const around = entries.find(entry => entry.id === tabOf(node));

@@ -1,4 +1,4 @@
-/** Names instead of ids in diffs. Twin: `vgd_kernel/model/revisions/difference.py`. */
+/** Replaces IDs with node names in diffs. Mirrors `vgd_kernel/model/revisions/difference.py`. */
 
 import { isObject, isTab, textOf, type Entry, type Json } from './entry.js';
 

@@ -1,4 +1,4 @@
-/** Which node type opens a file. Types declare it in the `browse` hint of a field. */
+/** Finds the node type that opens a file, from the `browse` hints of its fields. */
 
 import { isObject, type JsonObject } from './entry.js';
 import type { NodeType, Palette } from './palette.js';

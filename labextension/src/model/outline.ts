@@ -70,7 +70,7 @@ function labelIn(entry: Entry, palette: Palette): string {
   return isConfig(entry, palette) ? configLabel(entry, type) : nodeLabel(entry, type);
 }
 
-/** The lines of a tree. A search shows what it finds, and the way there; nothing is folded then. */
+/** Flattens a tree into rows. A search shows the matches and their ancestors, expanded. */
 export function rowsOf(
   tree: readonly Branch[],
   folded: ReadonlySet<string>,

@@ -1,7 +1,6 @@
 /**
- * Which Node-RED package has a node type that is not installed here: well-known ones only, so that
- * the message can name it. A type that is not in the table may be in any package. The
- * twin of the table is `vgd_kernel/model/catalog/npm_packages.py`.
+ * Maps well-known Node-RED node types to their npm packages, for messages about missing types.
+ * Mirrors `vgd_kernel/model/catalog/npm_packages.py`.
  */
 
 import type { Entry } from './entry.js';

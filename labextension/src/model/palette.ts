@@ -1,4 +1,4 @@
-/** The palette: what the kernel or the server says of node types, checked at the edge. */
+/** Parses the node types sent by the kernel or server, and groups them by category. */
 
 import { isObject, textOf, type Entry, type Json, type JsonObject } from './entry.js';
 import { parseLabels, type Label } from './labels.js';
@@ -158,12 +158,12 @@ export function countOutputs(entry: Entry, type: NodeType | undefined): number {
   return Number.isFinite(count) ? Math.max(0, Math.trunc(count)) : 1;
 }
 
-/** Whether a node of an unknown type may have an input: nobody knows, so wires are kept. */
+/** The number of inputs. An unknown type is assumed to have one, so that its wires are kept. */
 export function countInputs(type: NodeType | undefined): number {
   return type ? type.inputs : 1;
 }
 
-/** What the hover over an output port says. */
+/** The tooltip of an output port. */
 export function outputLabel(entry: Entry, type: NodeType | undefined, port: number): string {
   const labels = entry['outputLabels'];
   const own: Json | undefined = Array.isArray(labels) ? (labels[port] as Json) : undefined;

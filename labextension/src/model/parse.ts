@@ -1,4 +1,4 @@
-/** Reads flow files: text to entries, or an error that says what was seen and what to do. */
+/** Parses and validates the text of a flow file. */
 
 import { isObject, type Entry, type Json } from './entry.js';
 import { foreignFormat } from './foreign.js';
@@ -16,7 +16,7 @@ export function parseEntries(text: string): Entry[] {
   if (!text.trim()) return [];
   let data: unknown;
   try {
-    data = JSON.parse(text.replace(/^\uFEFF/, '')); // Windows puts a mark before the text
+    data = JSON.parse(text.replace(/^\uFEFF/, '')); // strip the byte order mark
   } catch (error) {
     const reason = reasonOf(error);
     throw new FlowSyntaxError(

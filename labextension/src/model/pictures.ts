@@ -1,15 +1,15 @@
-/** The room below nodes that display pictures: nothing is put there. */
+/** Reserves space for the chart previews below nodes during layout. */
 
 import type { Entry } from './entry.js';
 import type { Box } from './groups.js';
 import type { Size } from './geometry.js';
 
-/** What stands below an entry, from its left edge on. */
+/** Returns the size of the footer below an entry, from its left edge. */
 export type FootOf = (entry: Entry) => Size;
 
 export const NO_FOOT: Size = { width: 0, height: 0 };
 
-/** A picture with its frame, and the lines of status and figures above it. */
+/** The size of a preview, including the status and metrics lines above it. */
 export const PICTURE: Size = { width: 220, height: 160 };
 
 const GRID = 10;
@@ -27,7 +27,7 @@ const meet = (one: Box, other: Box): boolean =>
   one.y < other.y + other.h &&
   other.y < one.y + one.h;
 
-/** The room that something takes with what stands below it. */
+/** A box extended by its footer. */
 export function taken({ x, y, w, h }: Box, foot: Size): Box {
   return { x, y, w: Math.max(w, foot.width), h: h + foot.height };
 }
@@ -36,17 +36,14 @@ export function isClear(box: Box, there: readonly Box[]): boolean {
   return !there.some(other => meet(box, other));
 }
 
-/** How far down something has to move to be clear of all that stands there. */
+/** The distance that a box must move down to overlap no other box. */
 export function downTo(box: Box, there: readonly Box[]): number {
   let by = 0;
   while (!isClear({ ...box, y: box.y + by }, there)) by += STEP;
   return by;
 }
 
-/**
- * How far down each thing has to go so that none lies under a picture. Rows stay rows: what is on a
- * level with it or lower goes along.
- */
+/** The distance that each box must move down to clear all previews. Rows move together. */
 export function clearedRows(things: readonly Standing[]): ReadonlyMap<string, number> {
   const by = new Map(things.map(({ id }) => [id, 0]));
   const topOf = ({ id, box }: Standing): number => box.y + (by.get(id) ?? 0);

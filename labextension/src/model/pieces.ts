@@ -1,4 +1,4 @@
-/** Answers that come in pieces are one line that grows; see `vgd_kernel/model/llm/streaming.py`. */
+/** Joins streamed chunks into one debug line; see `vgd_kernel/model/llm/streaming.py`. */
 
 import type { DebugEvent, RunEvent } from './frames.js';
 
@@ -6,7 +6,7 @@ interface Line {
   readonly event: RunEvent;
 }
 
-/** Adds a piece to the line of its stream, in place; false when it needs a line of its own. */
+/** Appends a chunk to its stream's line, in place. Returns false if it needs a new line. */
 export function joinPiece(lines: Line[], event: DebugEvent): boolean {
   const { piece, value } = event;
   const isText = piece?.kind === 'text' && typeof value === 'string';

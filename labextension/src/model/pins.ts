@@ -1,4 +1,4 @@
-/** Messages pinned to a node (`vgd_kernel/model/document/pins.py`), and test cases kept with a tab. */
+/** Reads and writes pinned output (`vgd_kernel/model/document/pins.py`) and a tab's test cases. */
 
 import { isObject, isTab, textOf, type Entry, type Json, type JsonObject } from './entry.js';
 import type { FlowWriter } from './flow.js';
@@ -70,7 +70,7 @@ export function testsOf(entries: readonly Entry[]): FlowTest[] {
 /** Keys of a test case in the order in which it reads; the others follow by the alphabet. */
 const FIRST_KEYS = ['name', 'node', 'given', 'expect', 'msg', 'messages'];
 
-/** A test case as a person reads and writes it; a shared document keeps no order of keys. */
+/** Formats a test case for editing. The shared document does not preserve key order. */
 export function testText(raw: JsonObject): string {
   const rank = (key: string): number => FIRST_KEYS.indexOf(key) + 1 || FIRST_KEYS.length + 1;
   const ordered = (_: string, value: Json): Json =>
@@ -114,14 +114,14 @@ function setOwn(writer: FlowWriter, entry: Entry, key: string, value: Json): voi
   writer.update(entry.id, { vgd: own.length > 0 ? Object.fromEntries(own) : undefined });
 }
 
-/** How a test case went. */
+/** The result of a test case. */
 export interface Verdict {
   readonly passed: boolean;
   readonly failures: readonly string[];
   readonly arrived: Readonly<Record<string, unknown>>;
 }
 
-/** Test cases that were played, by name. */
+/** The state of a test run, with the results by name. */
 export interface Tested {
   readonly playing: boolean;
   readonly verdicts: ReadonlyMap<string, Verdict>;

@@ -1,6 +1,6 @@
 /**
- * Types of what a node type takes and gives, as far as they are certain; the twin of
- * `vgd_kernel/model/catalog/port_types.py`. What is not known fits everything.
+ * Parses and resolves the message types that a node type accepts and sends. An unknown type matches
+ * everything. Mirrors `vgd_kernel/model/catalog/port_types.py`.
  */
 
 import { isObject, textOf, typedText, type Json } from './entry.js';
@@ -8,19 +8,19 @@ import { isObject, textOf, typedText, type Json } from './entry.js';
 export type Types = readonly string[];
 type PortType = Types | { readonly field: string; readonly cases: ReadonlyMap<string, Types> };
 
-/** Property of the message to its types; `=field`: the property whose name stands in that field. */
+/** Maps message properties to types. `=field` is the property that this config field names. */
 export type Shape = ReadonlyMap<string, PortType>;
 
 export interface PortTypes {
   readonly accepts: Shape;
   readonly gives: Shape;
-  /** What the node does not set itself leaves it as it came. */
+  /** Properties that the node does not set pass through unchanged. */
   readonly keeps: boolean;
 }
 
 export const UNTYPED: PortTypes = { accepts: new Map(), gives: new Map(), keeps: false };
 
-/** Reads `ports` of the palette; what has another form counts as not said. */
+/** Parses `ports` of a palette item. Malformed data counts as untyped. */
 export function parsePortTypes(data: unknown): PortTypes {
   if (!isObject(data)) return UNTYPED;
   return {

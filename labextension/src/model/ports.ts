@@ -52,7 +52,7 @@ export function isPort(id: string): boolean {
   return ID.test(id);
 }
 
-/** The ports of a kind as they stand in the definition; what is damaged counts as absent. */
+/** The ports of one kind in a definition. Malformed ones are ignored. */
 export function portsOf(definition: Entry, kind: PortKind): readonly Raw[] {
   const value = definition[kind];
   if (kind === 'status') return isObject(value) ? [value] : [];
@@ -147,7 +147,7 @@ function updatePort(
   writer.update(definition.id, { [kind]: kind === 'status' ? (ports[0] ?? null) : ports });
 }
 
-/** Adds a port to a subflow; returns its id. A node has at most one input, so has a subflow. */
+/** Adds a port and returns its ID. A subflow has at most one input and one status port. */
 export function addPort(writer: FlowWriter, subflow: string, kind: PortKind): string {
   const definition = writer.get(subflow);
   if (!definition) throw new Refusal('The subflow no longer exists.');

@@ -1,8 +1,8 @@
-/** Who else has the flow open, and what they do: cursors, selections, open forms. */
+/** Shares cursors, selections and open forms between collaborators through Yjs awareness. */
 
 import { isObject, textOf } from './entry.js';
 
-/** What one person tells the others. */
+/** The state that one user publishes. */
 export interface Doing {
   readonly tab: string;
   /** Where the pointer is, in the coordinates of the tab; null when it is elsewhere. */
@@ -21,9 +21,9 @@ export interface Peer extends Doing {
 
 export interface Presence {
   readonly subscribe: (listener: () => void) => () => void;
-  /** The others; the list keeps its identity while nothing changes. */
+  /** The other users. The array keeps its identity while nothing changes. */
   readonly peers: () => readonly Peer[];
-  /** Tells the others; often called, seldom sent. */
+  /** Publishes the local state. Updates are throttled. */
   tell(doing: Partial<Doing>): void;
 }
 
@@ -48,9 +48,7 @@ export class SharedPresence implements Presence {
   private due = false;
   private ended = false;
 
-  /**
-   * @param schedule Calls back so long later as a person does not notice, once (50 ms).
-   */
+  /**  */
   constructor(
     private readonly awareness: Awareness,
     private readonly schedule: (callback: () => void) => void
@@ -93,7 +91,7 @@ export class SharedPresence implements Presence {
   };
 }
 
-/** What somebody else tells is checked; who tells nothing of flows is in another editor. */
+/** Validates a peer's state. Returns null for a peer in another kind of editor. */
 function parsePeer(client: number, state: unknown): Peer | null {
   if (!isObject(state) || !isObject(state[FIELD])) return null;
   const user = isObject(state['user']) ? state['user'] : {};

@@ -1,4 +1,4 @@
-/** What is wrong with a flow, by cause: one that is felt at several nodes counts once. */
+/** Groups a flow's problems by cause, so that one affecting several nodes counts once. */
 
 import type { ProblemNote } from './frames.js';
 
@@ -6,11 +6,11 @@ export interface Cause {
   readonly severity: ProblemNote['severity'];
   /** What is wrong and what to do, without the place. */
   readonly text: string;
-  /** Where it is felt: each node once, the first one leading. */
+  /** The affected nodes, each listed once. */
   readonly places: readonly { readonly node: string; readonly field: string }[];
 }
 
-/** What many nodes miss is mended in one place: a package that is installed, a node that is added. */
+/** Problem codes that one fix resolves for many nodes, such as installing a package. */
 const SHARED = new Set(['unknown-type', 'missing-config']);
 
 /** The causes of problems, errors first, else in their order. */

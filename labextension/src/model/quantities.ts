@@ -21,7 +21,7 @@ export function bytesText(bytes: number | null): string {
   return bytes >= 1e9 ? `${(bytes / 1e9).toFixed(1)} GB` : `${Math.round(bytes / 1e6)} MB`;
 }
 
-/** Never rounded up: 99.996 % is not 100 %; nor is a little nothing. */
+/** Rounds down, so 99.996 % is not shown as 100 %. A tiny share is not shown as 0. */
 export function shareText(share: number | null, digits = 0): string {
   if (share === null) return UNKNOWN;
   const percent = Math.floor(share * 10 ** (digits + 2) + 1e-9) / 10 ** digits;

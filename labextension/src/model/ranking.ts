@@ -1,4 +1,4 @@
-/** Searching node types: by name, tags and help, the best first. */
+/** Ranks node types for a palette search by name, tags and help. */
 
 import { builtinType, type NodeType, type Palette } from './palette.js';
 

@@ -1,4 +1,4 @@
-/** What a flow reaches and what its sandbox allows, as labeled lines. */
+/** Formats the resources that a flow accesses and its sandbox grants as labeled lines. */
 
 import type * as Rest from '../generated/rest.js';
 

@@ -1,6 +1,6 @@
-/** A change that cannot be made, with the reason a person reads. */
+/** The error for an edit that is not allowed. */
 
-/** Thrown before anything is written; whoever asked for the change is told `message`. */
+/** Thrown before anything is written. The editor shows `message` to the user. */
 export class Refusal extends Error {
   override readonly name = 'Refusal';
 }

@@ -1,4 +1,4 @@
-/** Room for a node that goes into a wire which is too short for it. */
+/** Inserts a node into a wire and moves downstream nodes to make room. */
 
 import { spliceWire } from './commands.js';
 import type { Point } from './geometry.js';
@@ -9,7 +9,7 @@ import { place } from './moving.js';
 import { connected } from './selecting.js';
 import { wiresOn } from './wires.js';
 
-/** What is left of a wire between two nodes, at least. */
+/** The minimum length of a wire between two nodes. */
 const GAP = 30;
 const GRID = 10;
 
@@ -20,8 +20,8 @@ export function putIntoWire(writer: FlowWriter, id: string, wire: WireEnds, size
 }
 
 /**
- * Moves a node off the one before it, and what follows the wire further on. What stands in another
- * row, or before the node, stays; and everything does when the wire leads back.
+ * Moves the node clear of its source and shifts downstream nodes to the right. Nodes in another row
+ * or to its left stay. Nothing moves if the wire runs backward.
  */
 function makeRoom(writer: FlowWriter, id: string, wire: WireEnds, sizeOf: SizeOf): void {
   const [source, node, target] = [writer.get(wire.source), writer.get(id), writer.get(wire.target)];

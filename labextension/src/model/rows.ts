@@ -1,4 +1,4 @@
-/** Where a new node goes so that a flow reads as a row from left to right. */
+/** Positions a new node so that the flow reads as a row from left to right. */
 
 import type { Point } from './geometry.js';
 import type { Box } from './groups.js';

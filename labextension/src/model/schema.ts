@@ -1,4 +1,4 @@
-/** A node's form, from the JSON Schema of its config. */
+/** Builds the fields of a node's form from the JSON Schema of its config. */
 
 import { isObject, textOf, typedText, type Json } from './entry.js';
 
@@ -7,21 +7,21 @@ interface Common {
   readonly title: string;
   readonly description: string;
   readonly required: boolean;
-  /** What stands there when the entry has no such field. */
+  /** The default value, used when the entry lacks the field. */
   readonly initial: Json;
   /** The field is shown only while other fields have one of these values. */
   readonly when: Readonly<Record<string, readonly Json[]>>;
-  /** What the neighbours in `when` are while the entry does not have them. */
+  /** The default values of the sibling fields. */
   readonly initials: Readonly<Record<string, Json>>;
-  /** Fields of a section stand together and can be folded; empty: always in sight. */
+  /** The collapsible section of the field. If empty, the field is always visible. */
   readonly section: string;
-  /** Two such fields stand side by side. */
+  /** Two half-width fields share a row. */
   readonly half: boolean;
   /** Present if the field holds a path. */
   readonly browse?: Browse;
 }
 
-/** The twin of `Browse` in `vgd_kernel/model/form.py`. */
+/** Mirrors `Browse` in `vgd_kernel/model/form.py`. */
 export interface Browse {
   readonly picks: string;
   readonly many: boolean;
@@ -93,7 +93,7 @@ export type Field =
       readonly fields: readonly Field[];
       readonly blank: Json;
       readonly minimum: number;
-      /** Per value of the first field of a row: which fields of the node it takes for its own. */
+      /** By the value of a row's first field: the row fields that are stored on the node. */
       readonly rows: Readonly<Record<string, Readonly<Record<string, string>>>>;
     })
   | (Common & { readonly kind: 'json' })
@@ -111,13 +111,13 @@ export interface TableField extends Common {
     | 'guessed'
     | 'file'
     | 'sender';
-  /** Whose columns are offered. */
+  /** The table whose columns are offered. */
   readonly table: string;
   /** Only columns of these types are offered; empty: all. */
   readonly types: readonly string[];
   /** The neighbour that names the column whose values are offered. */
   readonly of: string;
-  /** What it means that nothing is chosen. */
+  /** The label of the empty choice. */
   readonly empty: string;
   readonly labels: Readonly<Record<string, string>>;
 }

@@ -1,6 +1,6 @@
 /**
- * Marks of secrets. A secret itself never stands in a flow: `vgd.secrets` of an entry names those
- * that the kernel or server keeps for it.
+ * Reads and writes secret markers. A flow never contains secrets: `vgd.secrets` of an entry only
+ * names those that the kernel or server stores for it.
  */
 
 import { isObject, type Entry, type Json } from './entry.js';
@@ -10,7 +10,7 @@ export function secretsSet(entry: Entry): string[] {
   return Array.isArray(own) ? own.filter(item => typeof item === 'string') : [];
 }
 
-/** Under what the secrets of an entry are kept. */
+/** The ID under which an entry's secrets are stored. */
 export function secretsPlace(entry: Entry): string {
   const own = isObject(entry['vgd']) ? entry['vgd']['secretsOf'] : null;
   return typeof own === 'string' && own ? own : entry.id;

@@ -1,4 +1,4 @@
-/** Which nodes belong together: by wires, by type, by what is left. */
+/** Expands a selection to connected nodes or to nodes of the same type. */
 
 import type { Entry, WireEnds } from './entry.js';
 

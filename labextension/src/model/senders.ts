@@ -1,7 +1,7 @@
 /**
- * Which nodes a message comes from and goes to, through links and subflows; the twin of
- * `vgd_kernel/model/checks/types.py`. The ports of a subflow count as nodes (`SUBFLOW:out:0`): what
- * comes to its input comes from all its instances.
+ * Finds the senders and receivers of messages through links and subflows. Subflow ports count as
+ * nodes (`SUBFLOW:out:0`), and an input receives from all instances. Mirrors
+ * `vgd_kernel/model/checks/types.py`.
  */
 
 import { textOf, wiresOf, type Entry } from './entry.js';
@@ -10,7 +10,7 @@ import { definitionOf, isSubflow } from './subflows.js';
 
 type ById = ReadonlyMap<string, Entry>;
 
-/** The node, or the port of a subflow, that speaks at an output. */
+/** The ID of the node or subflow port that sends from an output. */
 export function speaker(byId: ById, id: string, port: number): string {
   const definition = definitionOf(byId.get(id) ?? { id, type: '' });
   return definition ? portId({ subflow: definition, kind: 'out', index: port }) : id;
@@ -61,7 +61,7 @@ function linksOf(entry: Entry, byId: ById): [string, string][] {
   return links.flatMap((id): [string, string][] => (joins(byId.get(id)) ? [[id, entry.id]] : []));
 }
 
-/** The nodes that get what is sent to a node: behind junctions and links, and inside of a subflow. */
+/** The nodes that finally receive a message, following junctions, links and subflows. */
 export function takersOf(entry: Entry, byId: ById): readonly Entry[] {
   const found = new Set<Entry>();
   const seen = new Set<string>();
@@ -75,7 +75,7 @@ export function takersOf(entry: Entry, byId: ById): readonly Entry[] {
   return [...found];
 }
 
-/** Where a node hands on what it gets; null for one that does something with it. */
+/** The targets that a node forwards to, or null if it processes messages itself. */
 function handedOn(entry: Entry, byId: ById): readonly string[] | null {
   if (entry.type === 'junction' || entry.type === 'link in') return wiresOf(entry).flat();
   if (entry.type === 'link out') return linksOf(entry, byId).map(([, target]) => target);

@@ -1,5 +1,5 @@
 /**
- * A flow as one line of text: `vgd1:` and base64url of the deflated JSON. The twin in Python is
+ * Encodes a flow as one line: `vgd1:` and the base64url of the deflated JSON. Mirrors
  * `vgd_kernel/model/convert/snippet.py`.
  */
 
@@ -8,7 +8,7 @@ import { FlowSyntaxError, parseEntries } from './parse.js';
 
 export const PREFIX = 'vgd1:';
 
-/** What browsers and Node have and the language itself does not: streams that pack. */
+/** Globals that browsers and Node.js have but the ECMAScript library does not declare. */
 interface Streams {
   readonly Response: new (body: unknown) => {
     readonly body: { pipeThrough(through: object): unknown };

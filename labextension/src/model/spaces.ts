@@ -1,4 +1,4 @@
-/** Spaces of a hub and what is shared in them, as the server tells it (`GET /spaces`, `/shares`). */
+/** Parses a hub's spaces, shares and permissions (`GET /spaces`, `/shares`). */
 
 import type * as Rest from '../generated/rest.js';
 import { isObject, textOf } from './entry.js';
@@ -12,10 +12,10 @@ export type Space = WithPermissions<Rest.Spaces['spaces'][number]>;
 
 export type Share = WithPermissions<Rest.Share>;
 
-/** Where somebody belongs; outside of a hub there are no spaces. */
+/** A user's spaces and shares. There are no spaces outside a hub. */
 export interface Belonging extends Pick<Rest.Spaces, 'user' | 'reports'> {
   readonly spaces: readonly Space[];
-  /** Each thing once, with all that its shares give. */
+  /** Each shared item once, with the union of its permissions. */
   readonly shared: readonly Share[];
 }
 
@@ -52,7 +52,7 @@ export function groupsWith({ spaces }: Belonging, permission: string): string[] 
     .map(({ name }) => name);
 }
 
-/** A thing may be shared with somebody and with their group; a report that can be run is its job. */
+/** Merges the user and group shares of one item. A runnable report counts as its job. */
 function joined(shares: readonly Share[]): Share[] {
   const things = new Map<string, Share>();
   for (const share of shares) {
@@ -65,7 +65,7 @@ function joined(shares: readonly Share[]): Share[] {
   return [...things.values()];
 }
 
-/** Jupyter gives who comes with a token alone a random id in place of a name. */
+/** The owner's name, or empty for the random ID that Jupyter gives to token-only users. */
 export function ownerOf(name: unknown): string {
   return /^[0-9a-f]{32}$/.test(textOf(name)) ? '' : textOf(name);
 }

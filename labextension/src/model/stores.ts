@@ -1,4 +1,4 @@
-/** Context paths with a store: `#:(memory)::count`. */
+/** Parses and formats context paths that name a store: `#:(memory)::count`. */
 
 import { isObject, type Entry } from './entry.js';
 

@@ -1,4 +1,4 @@
-/** Subflows: a definition (entry `subflow`), what stands in it, and instances (`subflow:ID`). */
+/** Helpers for subflow definitions (`subflow` entries) and their instances (`subflow:ID`). */
 
 import { isObject, tabOf, textOf, type Entry, type Json } from './entry.js';
 import type { FlowWriter } from './flow.js';
@@ -63,7 +63,7 @@ export function withSubflows(palette: Palette, definitions: readonly Entry[]): P
   return new NodeTypes([...types.map(type => [type.type, type] as const), ...palette]);
 }
 
-/** Whether a subflow holds another one, or is it, at any depth: it cannot stand in that one. */
+/** Whether `outer` is `inner` or contains it at any depth. */
 export function holds(entries: readonly Entry[], outer: string, inner: string): boolean {
   const seen = new Set<string>();
   const look = (id: string): boolean => {
@@ -78,7 +78,7 @@ export function holds(entries: readonly Entry[], outer: string, inner: string): 
   return look(outer);
 }
 
-/** Removes a subflow with all that stands in it, and its instances everywhere. */
+/** Removes a subflow, its contents and all its instances. */
 export function removeSubflow(writer: FlowWriter, definition: string, sizeOf: SizeOf): void {
   const entries = writer.entries();
   const instances = instancesOf(entries, definition);

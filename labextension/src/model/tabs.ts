@@ -1,4 +1,4 @@
-/** Tabs of a flow: their order, copies of them, what is disabled. */
+/** Reorders and duplicates the tabs of a flow. */
 
 import { copies, type Origins } from './copying.js';
 import { isTab, tabOf, textOf, type Entry } from './entry.js';
@@ -26,7 +26,7 @@ export function shiftTab(writer: FlowWriter, tab: string, by: 1 | -1): void {
   moveTab(writer, tab, tabs[by < 0 ? to : to + 1]?.id ?? null);
 }
 
-/** A copy of a tab with all that stands on it, behind it; returns its id. `origins`: see `copies`. */
+/** Duplicates a tab and its contents, and returns the new ID. For `origins`, see `copies`. */
 export function duplicateTab(writer: FlowWriter, tab: string, origins?: Origins): string {
   const entries = writer.entries().filter(entry => entry.id === tab || tabOf(entry) === tab);
   const label = textOf(writer.get(tab)?.['label']);

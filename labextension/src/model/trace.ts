@@ -1,4 +1,4 @@
-/** The way of one message: the spans of its trace, as the rows of a waterfall. */
+/** Converts the spans of a message's trace to the rows of a waterfall chart. */
 
 import { isObject, numberOf, objectsOf, textOf, type Json } from './entry.js';
 
@@ -7,11 +7,11 @@ export interface Step {
   readonly node: string;
   /** Where it ran; empty outside of a deployment. */
   readonly worker: string;
-  /** It is the wire to another worker, and no node that somebody has drawn. */
+  /** The step is a transfer to another worker, not a node of the flow. */
   readonly isCrossing: boolean;
-  /** Seconds since the way began. */
+  /** Seconds since the start of the trace. */
   readonly startS: number;
-  /** Null while the node is at work. */
+  /** Null while the node is still running. */
   readonly durationS: number | null;
   /** Between the step before and this one: in a queue, on a wire, or held by that node. */
   readonly waitS: number;
@@ -23,8 +23,8 @@ export interface Step {
 type Span = Record<string, unknown>;
 
 /**
- * Each step is followed by those that came of it. The clocks of machines differ, so a step that
- * seems to begin before its parent is moved to the parent's start, with all that follows it.
+ * Orders the steps depth-first. Machine clocks differ, so a step that seems to start before its
+ * parent is moved to the parent's start, along with its descendants.
  */
 export function wayOf(answer: Json): Step[] {
   const spans = objectsOf(answer).sort((a, b) => numberOf(a['start']) - numberOf(b['start']));
@@ -57,7 +57,7 @@ export function wayOf(answer: Json): Step[] {
   return steps;
 }
 
-/** Seconds since the way began. */
+/** Seconds since the start of the trace. */
 export function endOf({ startS, durationS }: Step): number {
   return startS + (durationS ?? 0);
 }

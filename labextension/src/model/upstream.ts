@@ -1,4 +1,4 @@
-/** Which nodes can affect another one. */
+/** Checks whether a node is downstream of other nodes. */
 
 import { wiresOf, type Entry } from './entry.js';
 

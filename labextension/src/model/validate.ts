@@ -1,4 +1,4 @@
-/** Checks the values of a form; a message says what was seen and what was expected. */
+/** Validates the values of a form and returns an error message for each invalid field. */
 
 import { isObject, typedText, type Json } from './entry.js';
 import { isShown, typeOf, type Field } from './schema.js';

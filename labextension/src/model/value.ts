@@ -1,13 +1,14 @@
 /**
- * Values of messages as they are shown: JSON, in which marks stand for what is long or no JSON
- * (`vgd_kernel/model/values/preview.py`). Records of a deployment come whole, in Node-RED's forms.
+ * Interprets message value previews: JSON with markers for long or non-JSON values
+ * (`vgd_kernel/model/values/preview.py`). A deployment's records are complete and use Node-RED's
+ * forms.
  */
 
 import { isObject, textOf, type JsonObject } from './entry.js';
 
 const MARK = '$vgd';
 
-/** Where a value comes from, so that more of it can be asked for. */
+/** A handle for fetching more of a value. */
 export interface ValueSource {
   readonly ref: number | string;
   /** Present: the value is in the retained data of this node. */
@@ -16,7 +17,7 @@ export interface ValueSource {
   readonly path: readonly (string | number)[];
 }
 
-/** The question and the arguments that ask for a value. */
+/** The request name and arguments that fetch a value. */
 export function questionFor(
   verb: 'get' | 'text' | 'bundle',
   source: ValueSource,
@@ -54,7 +55,7 @@ export type Shown =
   | { readonly kind: 'buffer'; readonly bytes: readonly number[]; readonly size: number }
   | { readonly kind: 'picture'; readonly name: string };
 
-/** What a value is, for drawing it. */
+/** Classifies a value for rendering. */
 export function shownOf(value: unknown): Shown {
   if (value === null || value === undefined) return leaf('null', String(value));
   if (typeof value === 'string') return leaf('string', value);
@@ -72,14 +73,14 @@ export function shownOf(value: unknown): Shown {
   return { kind: 'object', name: 'object', items: Object.entries(value), size: count(value) };
 }
 
-/** Whether more of the value can be asked for than is here. */
+/** Whether the preview is truncated. */
 export function isCut(value: unknown): boolean {
   if (Array.isArray(value)) return value.some(isCut);
   if (!isObject(value)) return false;
   return typeof value[MARK] === 'string' || Object.values(value).some(isCut);
 }
 
-/** What of a value is here, as plain JSON: marks give way to the beginnings that they hold. */
+/** Converts a preview to plain JSON, replacing markers with the prefixes that they hold. */
 export function plainOf(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(plainOf);
   if (!isObject(value)) return value;
@@ -98,7 +99,7 @@ export function itemsOfPage(page: unknown): readonly (readonly [string | number,
     : shown.items;
 }
 
-/** `msg.payload.rows[0]["odd key"]`: how a person writes a path. */
+/** Formats a path, such as `msg.payload.rows[0]["odd key"]`. */
 export function pathText(path: readonly (string | number)[]): string {
   return path.reduce<string>((text, step) => {
     if (typeof step === 'number') return `${text}[${step}]`;
@@ -107,7 +108,7 @@ export function pathText(path: readonly (string | number)[]): string {
   }, '');
 }
 
-/** The first characters of a value on one line, so that many need no click. */
+/** A one-line summary of a value. */
 export function glance(value: unknown, most = 80): string {
   const text = brief(value, most);
   return text.length > most ? `${text.slice(0, most)}…` : text;

@@ -1,4 +1,4 @@
-/** All wires of a tab, or of the inside of a subflow with its ports. */
+/** Lists the wires of a tab or subflow, including those of its ports. */
 
 import { tabOf, wiresOf, type Entry, type WireEnds } from './entry.js';
 import { portEntries, wiresInto } from './ports.js';

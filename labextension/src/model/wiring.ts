@@ -1,4 +1,4 @@
-/** Which wires may be drawn, with the reason when not. */
+/** Checks whether a wire is allowed, and gives the reason if it is not. */
 
 import { wiresOf, type Entry, type WireEnds } from './entry.js';
 import { nodeLabel } from './labels.js';
@@ -14,7 +14,7 @@ type ById = ReadonlyMap<string, Entry>;
 
 const refuse = (reason: string): WireCheck => ({ allowed: false, reason });
 
-/** What was worked out for a snapshot of the flow; a drag asks many times. */
+/** Inferred types by snapshot, cached because a drag checks many wires. */
 const typesOfFlow = new WeakMap<ById, { palette: Palette; types: FlowTypes }>();
 
 function typesOf(byId: ById, palette: Palette): FlowTypes {
@@ -50,7 +50,7 @@ export function checkWire(ends: WireEnds, byId: ById, palette: Palette): WireChe
   return { allowed: true, warning };
 }
 
-/** Why a node cannot take what an output brings; empty when it can. */
+/** The message for a type mismatch, or an empty string. */
 function misfit(source: string, port: number, target: Entry, byId: ById, palette: Palette): string {
   const mismatch = typesOf(byId, palette).mismatch(source, port, target);
   const label = nodeLabel(target, palette.get(target.type));
@@ -99,7 +99,7 @@ function checkPortWire(
   return mismatch ? refuse(mismatch) : { allowed: true, warning: '' };
 }
 
-/** Whether a new node of a type can take what an output brings. */
+/** Whether a new node of this type accepts the messages of an output. */
 export function fitsAfter(
   type: NodeType,
   source: { readonly node: string; readonly port: number },

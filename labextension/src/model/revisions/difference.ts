@@ -1,4 +1,4 @@
-/** What differs between two flows, field by field. Twin: `model/revisions/difference.py`. */
+/** Compares two flows field by field. Mirrors `model/revisions/difference.py`. */
 
 import { canonicalKeys } from '../canonical.js';
 import { sameJson, textOf, type Entry, type Json } from '../entry.js';
@@ -26,7 +26,7 @@ export interface EntryDifference {
 
 const PLACES = new Set(['x', 'y', 'w', 'h']);
 
-/** Entries that are there after in their order, then the removed ones in theirs. */
+/** Lists the added, changed and moved entries in order, followed by the removed ones. */
 export function differences(before: readonly Entry[], after: readonly Entry[]): EntryDifference[] {
   const old = new Map(before.map(entry => [entry.id, entry]));
   const fresh = new Set(after.map(entry => entry.id));

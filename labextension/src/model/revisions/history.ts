@@ -1,4 +1,4 @@
-/** The revisions of a flow, whoever keeps them: by hand with a message, and by deployments. */
+/** Types and parsers for a flow's revisions, both saved and deployed. */
 
 import { isObject, textOf, type Entry } from '../entry.js';
 
@@ -13,16 +13,16 @@ export interface Revision {
   readonly created: number;
 }
 
-/** Where the revisions of the open flow are. */
+/** The revision storage of the open flow. */
 export interface History {
   /** All of them, newest first. */
   list(): Promise<readonly Revision[]>;
   entries(revision: Revision): Promise<readonly Entry[]>;
-  /** Keeps the flow as it is as the next revision. */
+  /** Saves the entries as the next revision. */
   commit(message: string, entries: readonly Entry[]): Promise<void>;
 }
 
-/** Reads the list of a server or a kernel; what is no revision is left out. */
+/** Parses a revision list from a server or kernel, skipping invalid items. */
 export function parseRevisions(data: unknown, kind: Revision['kind']): Revision[] {
   const list: unknown = isObject(data) ? data['revisions'] : null;
   if (!Array.isArray(list)) return [];
@@ -44,7 +44,7 @@ export function newestFirst(revisions: readonly Revision[]): Revision[] {
   return [...revisions].sort((one, other) => other.created - one.created);
 }
 
-/** What a person calls a revision: its message, else its number. */
+/** The title of a revision: its message, or else its number. */
 export function titleOf(revision: Revision): string {
   if (revision.message) return revision.message;
   return revision.kind === 'deployed'

@@ -1,12 +1,12 @@
-/** Texts line by line: what differs, and three of them merged. Twin: `model/revisions/lines.py`. */
+/** Line-based diff and three-way merge of text. Mirrors `model/revisions/lines.py`. */
 
-/** A line that stays, goes or comes. */
+/** An unchanged, removed or added line. */
 export type Line = readonly [' ' | '-' | '+', string];
 
-/** Largest table of the search; texts that differ more are told as removed and added whole. */
+/** The size limit of the LCS table. Larger changes are reported as a full replacement. */
 const CELLS = 1_000_000;
 
-/** The lines of two texts: a longest common subsequence stays, removals stand first. */
+/** Diffs two strings by their longest common subsequence of lines. Removals come first. */
 export function lineDifference(before: string, after: string): Line[] {
   const old = before.split('\n');
   const fresh = after.split('\n');

@@ -1,13 +1,13 @@
 /**
- * Two flows that grew from one become one again. The rules stand in the twin,
- * `vgd_kernel/model/revisions/three_way.py`.
+ * Three-way merge of flows. Mirrors `vgd_kernel/model/revisions/three_way.py`, which documents the
+ * rules.
  */
 
 import { canonicalKeys } from '../canonical.js';
 import { sameJson, textOf, type Entry, type Json } from '../entry.js';
 import { mergeTexts } from './lines.js';
 
-/** What both sides changed differently; an absent value: the field, or the entry, is not there. */
+/** A field that both sides changed differently. An absent value means that it was removed. */
 export interface Conflict {
   readonly id: string;
   /** Name of the field; empty for the entry itself (one side removed it). */
@@ -51,7 +51,7 @@ export function merge(
   return { entries: merged.map(entry => without(entry, gone)), conflicts };
 }
 
-/** A merged flow in which one side has its way in one conflict. */
+/** Resolves one conflict in favor of one side. */
 export function decide(
   entries: readonly Entry[],
   conflict: Conflict,
@@ -79,7 +79,7 @@ function byId(entries: readonly Entry[]): Map<string, Entry> {
   return new Map(entries.map(entry => [entry.id, entry]));
 }
 
-/** Our order; what only they have comes after the entry that stands before it there. */
+/** Our order, with each entry that only they have inserted after its predecessor. */
 function orderOf(mine: Side, other: Side): string[] {
   const order = [...mine.keys()];
   let before = '';

@@ -1,4 +1,4 @@
-/** The one place where two values differ: of a list of rules, a person looks for the changed number. */
+/** Narrows the difference of two values to the nested path that changed. */
 
 import { isObject, sameJson, type Json } from '../entry.js';
 
